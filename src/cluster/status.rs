@@ -184,6 +184,9 @@ pub struct Overview {
     /// The nodes whose own settings differ from the cluster's.
     #[serde(default)]
     pub settings: Vec<String>,
+    /// The upstreams of this node that are used without DNSSEC validation, with the reasons.
+    #[serde(default)]
+    pub unvalidated: Vec<String>,
     /// The report of each live member about itself.
     pub health: BTreeMap<String, HealthReport>,
     /// The members that lack edits of a zone.

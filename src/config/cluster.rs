@@ -300,21 +300,16 @@ mod tests {
 
     #[test]
     fn a_value_that_excludes_one_of_the_node_s_own_is_left_out_and_the_node_starts() {
-        let own = "[dns]\nlisten = '192.0.2.1:53'\n[resolver]\nupstreams = '192.0.2.53'\ntrust-anchor = '/missing'\n";
+        let own = "[dns]\nlisten = '192.0.2.1:53'\n[resolver]\nupstreams = '192.0.2.53'\n";
         let (_directory, config) = node(own);
-        let cluster = values(&[
-            ("dns.rotate", "true"),
-            ("dns.service", "[\"192.0.2.53\"]"),
-            ("resolver.validate", "true"),
-            ("update.wait", "\"quorum\""),
-        ]);
+        let cluster =
+            values(&[("dns.rotate", "true"), ("dns.service", "[\"192.0.2.53\"]"), ("update.wait", "\"quorum\"")]);
         let (new, refused) = config.with_cluster(&cluster).expect("it starts");
-        assert!(new.dns.rotate && new.dns.service.is_empty() && new.resolver.expect("it has one").anchors.is_none());
+        assert!(new.dns.rotate && new.dns.service.is_empty());
         assert_eq!(new.update_wait.map(|wait| wait.level), Some(crate::node::WaitFor::Quorum));
         let reason = |key: &str| refused.get(key).map(String::as_str).unwrap_or_default();
         assert!(reason("dns.service").contains("192.0.2.53:53 is this node itself"), "{refused:?}");
-        assert!(reason("resolver.validate").contains("/missing cannot be read"), "{refused:?}");
-        assert_eq!(refused.len(), 2);
+        assert_eq!(refused.len(), 1);
     }
 
     #[test]
@@ -331,6 +326,9 @@ mod tests {
         };
         let good = |value: &str, losses: &str| Ok((value.to_owned(), losses.to_owned()));
         assert_eq!(check("dns.rotate", Some(&["true"])), good("true", ""));
+        for (word, value) in [("auto", "\"auto\""), ("true", "true"), ("false", "false")] {
+            assert_eq!(check("resolver.validate", Some(&[word])), good(value, ""));
+        }
         assert_eq!(check("dns.tcp.idle-timeout", Some(&["90s"])), good("\"1m 30s\"", ""));
         assert_eq!(
             check("resolver.upstreams", Some(&["192.0.2.3", "tls://192.0.2.4#a.example"])),

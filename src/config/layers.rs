@@ -182,8 +182,8 @@ impl<'s> Layers<'s> {
         };
         let key = setting.key;
         let message = match (kind, T::parse(&text)) {
-            (Some(kind), Some(read)) if kind == T::KIND => return Some(read.within(directory)),
-            (Some(kind), _) if kind == T::KIND => {
+            (Some(kind), Some(read)) if T::accepts(kind) => return Some(read.within(directory)),
+            (Some(kind), _) if T::accepts(kind) => {
                 let advice = advice::<T>(&text);
                 let quoted = if kind == ValueKind::Text { format!("\"{text}\"") } else { text };
                 format!("{key}: {quoted} is not {}{advice}", T::wanted())
@@ -218,7 +218,7 @@ fn decimal(digits: &str, radix: u32) -> String {
 }
 
 fn toml_text<T: SettingValue>(value: &T) -> String {
-    match T::KIND {
+    match value.kind() {
         ValueKind::Text => toml::Value::String(value.show()).to_string(),
         ValueKind::Number | ValueKind::Switch => value.show(),
     }

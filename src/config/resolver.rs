@@ -18,7 +18,9 @@ use super::value::{NamedUpstream, Number, Size};
 use crate::named_file::read_soon;
 use crate::net::{Dns64, allowed_networks};
 use crate::netlink::links;
-use crate::resolver::{Anchors, ResolverSettings, RootZone, UPSTREAM_SOCKETS, UpstreamAddress, UpstreamOrder};
+use crate::resolver::{
+    Anchors, ResolverSettings, RootZone, UPSTREAM_SOCKETS, UpstreamAddress, UpstreamOrder, ValidationMode,
+};
 use crate::text::into_text;
 
 /// The cache keeps no answer for longer than a day.
@@ -61,8 +63,9 @@ pub(super) fn read_resolver(
     let (routes, problems) = route::by_domain(&layers.list(RESOLVER_ROUTES, Vec::new()));
     problems.into_iter().for_each(|problem| layers.blame(RESOLVER_ROUTES, problem));
 
+    let validation = layers.one(RESOLVER_VALIDATE, ValidationMode::Unset);
     // Full recursion implies DNSSEC validation.
-    let validate = layers.one(RESOLVER_VALIDATE, false) || named.main.contains(&NamedUpstream::root());
+    let validate = validation != ValidationMode::Off || named.main.contains(&NamedUpstream::root());
     let trust_anchor: Option<PathBuf> = layers.maybe(RESOLVER_TRUST_ANCHOR);
     let anchors = validate.then(|| trust_anchor.as_deref().map_or_else(|| Ok(Anchors::root()), read_anchors));
     let anchors =
@@ -92,6 +95,8 @@ pub(super) fn read_resolver(
             .collect(),
         domain_needed: layers.one(RESOLVER_DOMAIN_NEEDED, false),
         anchors,
+        validation,
+        site: String::new(),
         root: RootZone {
             servers: read_root_servers(layers),
             // A file of the user's is kept up to date by the user.

@@ -108,7 +108,7 @@ settings! {
     RESOLVER_PRIVATE_DOMAINS "resolver.private-domains" live []: "Domains that are exempt from rebinding protection, such as plex.direct. Those in resolver.routes are exempt too.";
     RESOLVER_PRIVATE_NETWORKS "resolver.private-networks" live []: "The addresses that rebinding protection filters. By default all private, loopback, link-local and CGNAT addresses.";
     RESOLVER_DOMAIN_NEEDED "resolver.domain-needed" live []: "Do not forward address queries for single-label names.";
-    RESOLVER_VALIDATE "resolver.validate" ("--validate") live []: "Validate answers of upstreams with DNSSEC. Answers from resolver.routes are not validated.";
+    RESOLVER_VALIDATE "resolver.validate" ("--validate") live []: "DNSSEC validation of forwarders: auto for those that have ever supplied signatures, true for all, or false. The flag sets true.";
     RESOLVER_TRUST_ANCHOR "resolver.trust-anchor" live []: "A file with the DS or DNSKEY records of the root zone, instead of the built-in trust anchor. Another program, such as unbound-anchor, can keep it up to date.";
     RESOLVER_ROOT_HINTS "resolver.root-hints" live []: "A root hints file with the name servers of a private root zone, for the upstream `root`.";
     RESOLVER_CACHE "resolver.cache-size" live ["it depends on the machine's memory"]: "The size of the resolver's cache on this node.";

@@ -15,7 +15,7 @@ use crate::blocking::TimeZone;
 use crate::net::{Nat64Prefix, network, unmapped};
 use crate::node::WaitFor;
 use crate::query_store::ClientDetail;
-use crate::resolver::{UpstreamAddress, UpstreamOrder};
+use crate::resolver::{UpstreamAddress, UpstreamOrder, ValidationMode};
 use crate::secondary::{NotifyMode, SecondaryAddress};
 use crate::serve::CollectorAddress;
 use crate::zone::Name;
@@ -48,6 +48,16 @@ pub(super) trait SettingValue: Sized + Clone {
     /// The same with the bounds of a type that has them as parameters.
     fn wanted() -> String {
         Self::WANTED.to_owned()
+    }
+
+    /// Whether a value of this type in the file can be valid.
+    fn accepts(kind: ValueKind) -> bool {
+        kind == Self::KIND
+    }
+
+    /// The type in which this value is written.
+    fn kind(&self) -> ValueKind {
+        Self::KIND
     }
 
     /// Reads the value. `None` if it is invalid.
@@ -149,6 +159,31 @@ words! {
     ClientDetail: "whole, networks or none" { "whole" => Whole, "networks" => Networks, "none" => None }
     NotifyMode: "yes, explicit or no" { "yes" => Yes, "explicit" => Explicit, "no" => No }
     LogFormat: "text or json" { "text" => Text, "json" => Json }
+}
+
+impl SettingValue for ValidationMode {
+    const WANTED: &str = "auto, true or false";
+
+    fn accepts(kind: ValueKind) -> bool {
+        kind != ValueKind::Number
+    }
+
+    fn kind(&self) -> ValueKind {
+        if matches!(self, ValidationMode::Off | ValidationMode::Always) { ValueKind::Switch } else { ValueKind::Text }
+    }
+
+    fn parse(text: &str) -> Option<ValidationMode> {
+        [ValidationMode::Auto, ValidationMode::Always, ValidationMode::Off].into_iter().find(|it| it.show() == text)
+    }
+
+    fn show(&self) -> String {
+        match self {
+            ValidationMode::Auto | ValidationMode::Unset => "auto",
+            ValidationMode::Always => "true",
+            ValidationMode::Off => "false",
+        }
+        .to_owned()
+    }
 }
 
 /// The name of a node or a cluster: one label, so that it can be part of a domain name, a file name and a log line.

@@ -45,6 +45,7 @@ pub mod text;
 pub mod update;
 pub mod users;
 pub mod validation;
+pub mod validation_policy;
 pub mod view;
 pub mod working_copy;
 pub mod zone;

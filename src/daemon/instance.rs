@@ -18,6 +18,7 @@ use crate::features::checks::ProbeSockets;
 use crate::features::devices::KnownDevices;
 use crate::features::dnssec::signed_zones;
 use crate::features::encryption::NodeKeys;
+use crate::features::resolver::start_validation;
 use crate::features::settings::SharedSettings;
 use crate::gossip::{OwnAddress, Secrets, SystemClock};
 use crate::host::{random, wall_ms};
@@ -80,6 +81,7 @@ impl Instance {
     pub(super) fn new(config: Config, options: InstanceOptions) -> anyhow::Result<Instance> {
         let InstanceOptions { mut saved, former, gossip, secrets, metrics, streams, listens } = options;
         let (is_offer_wanted, notes) = (!saved.facts.initialised, saved.file_notes.clone());
+        let predates_validation = saved.predates_validation;
         saved.former_peers.clone_from(&former.peers);
         let (clock, sealer) = (SystemClock::start(), Arc::new(KeySealer::new(secrets.setting_roots())));
         let mut node = Node::new(node_config(&config, gossip, sealer.clone()), saved, clock.now());
@@ -98,6 +100,7 @@ impl Instance {
         parts.provide(metrics.clone()).provide(secrets).provide(sealer).provide(zones).provide(signer);
         parts.provide::<Arc<dyn SharedSettings>>(settings.clone()).provide(settings);
         let server_parts = server_parts(&config, streams, &mut parts);
+        start_validation(&server_parts.resolver, &parts.get::<Arc<Published>>(), predates_validation);
         provide_credentials(&config, server_parts.cookies.clone(), &mut parts);
         let queries = QueryStore::new(Some(server_parts.devices.clone()), metrics.clone());
         // After the loss of its store, the node learns from its peers whether to keep its query log.

@@ -106,6 +106,7 @@ impl Kept {
             former_peers: Vec::new(),
             private_zones: Default::default(),
             is_restored: false,
+            predates_validation: false,
             facts: self.facts.clone(),
             zones: zones.collect(),
             histories: histories.collect(),

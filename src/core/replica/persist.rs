@@ -152,6 +152,8 @@ pub struct StoredState {
     pub private_zones: BTreeSet<Name>,
     /// Whether the store was just restored from a backup, and so is older than that record.
     pub is_restored: bool,
+    /// Whether the store is from a release that did not validate forwarded answers by default.
+    pub predates_validation: bool,
 }
 
 /// One incarnation in the store.

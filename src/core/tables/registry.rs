@@ -11,6 +11,7 @@ use crate::secondary::{CatalogZone, MirroredZone};
 use crate::service_address::AddressKind;
 use crate::settings::{Setting, SettingChange};
 use crate::users::{Logout, Token, User};
+use crate::validation_policy::{InheritedExemptions, NegativeAnchor, SigningUpstream};
 use crate::view::View;
 
 pub(super) static SCHEMAS: &[Schema] = &[
@@ -21,6 +22,7 @@ pub(super) static SCHEMAS: &[Schema] = &[
     Schema::of::<Device>(),
     Schema::of::<Format>(),
     Schema::of::<Group>(),
+    Schema::of::<InheritedExemptions>(),
     Schema::of::<Irreversible>(),
     Schema::of::<Lease>(),
     Schema::of::<ListFile>(),
@@ -29,6 +31,7 @@ pub(super) static SCHEMAS: &[Schema] = &[
     Schema::of::<LocalRecord>(),
     Schema::of::<LocalStatement>(),
     Schema::of::<Logout>(),
+    Schema::of::<NegativeAnchor>(),
     Schema::of::<Pause>(),
     Schema::of::<RestrictedList>(),
     Schema::of::<Rule>(),
@@ -36,6 +39,7 @@ pub(super) static SCHEMAS: &[Schema] = &[
     Schema::of::<Setting>(),
     Schema::of::<SettingChange>(),
     Schema::of::<SigningKeys>(),
+    Schema::of::<SigningUpstream>(),
     Schema::of::<Subscription>(),
     Schema::of::<Token>(),
     Schema::of::<TsigKey>(),

@@ -137,6 +137,16 @@ pub(crate) async fn explain(
         last.why.push_str("; DNS64 (resolver.dns64) synthesizes or filters its records");
     }
     let resolver = shared.resolver.get();
+    if let Some((resolver, last)) = resolver.as_ref().zip(steps.last_mut())
+        && first_outside.is_some()
+        && answer.rcode.as_deref() == Some("SERVFAIL")
+        && let Some(bogus) = resolver.bogus_name(&last.name, rtype).await.filter(|name| !name.is_root())
+    {
+        last.why.push_str(&format!(
+            "; {bogus} fails DNSSEC validation. If its operator confirms that the zone is misconfigured, and not attacked, \
+             `grapevine nta add {bogus}` suspends its validation for a day"
+        ));
+    }
     let cached = first_outside.zip(resolver).map(|(name, resolver)| resolver.cached(&name)).unwrap_or_default();
     let domain = psl::domain_str(name.to_string().trim_end_matches('.')).map(str::to_owned);
     let group = client.filter(|_| caller.may(Needs::QueryReader, None)).and_then(|it| shared.devices.group_of(it));

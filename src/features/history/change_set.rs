@@ -232,7 +232,11 @@ impl HistoryFeature {
         let options = CommitOptions { wait, lock, ..CommitOptions::default() };
         let mut changed = self.transactions.commit_with(caller, transaction, options).await?;
         changed.warn(draft.warnings);
-        changed.warn(WarningCode::Unconfirmed.all(self.settings.await_use(settings, request.dry_run).await));
+        changed.warn(WarningCode::Unconfirmed.all(self.settings.await_use(settings.clone(), request.dry_run).await));
+        if !request.dry_run {
+            let unvalidated = WarningCode::AffectsClients.all(self.settings.unvalidated_after(&settings).await);
+            changed.warn(unvalidated);
+        }
         Ok(changed)
     }
 

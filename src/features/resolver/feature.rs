@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::sharing::CacheSharing;
 use super::state::ResolverFeature;
-use super::{commands, handlers};
+use super::{commands, handlers, negative_anchors, unsigned};
 use crate::admin::Needs::{Admin, PolicyReader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::{CommandSpec, HelpGroup};
@@ -21,6 +21,10 @@ impl Feature for ResolverFeature {
             on(handlers::CACHED, PolicyReader, handlers::cached),
             on(handlers::SILENT_UPSTREAMS, Admin, handlers::silent),
             on(handlers::FLUSH, Admin, handlers::flush),
+            on(unsigned::ACCEPT_UNSIGNED, Admin, unsigned::accept),
+            on(negative_anchors::LIST_ANCHORS, PolicyReader, negative_anchors::list),
+            on(negative_anchors::ADD_ANCHOR, Admin, negative_anchors::add),
+            on(negative_anchors::REMOVE_ANCHOR, Admin, negative_anchors::remove),
         ]
     }
 
@@ -30,6 +34,9 @@ impl Feature for ResolverFeature {
             CommandSpec::noun("upstream", "Shows the state of the upstream resolvers").group(HelpGroup::Resolver),
             CommandSpec::args("upstream list", commands::upstreams::run)
                 .about("Shows the upstream resolvers with their latency and failures, and the size of the cache"),
+            CommandSpec::args("upstream accept-unsigned", commands::upstreams::accept_unsigned)
+                .about("Uses the upstreams that have stopped supplying DNSSEC signatures without validation"),
+            CommandSpec::subcommands("nta", commands::nta::run).group(HelpGroup::Resolver),
             CommandSpec::args("resolve-from-root", commands::recursor::run).group(HelpGroup::Internal),
         ]
     }
@@ -50,10 +57,13 @@ impl Feature for ResolverFeature {
         let Cluster { status_handle, members, .. } = self.cluster.clone();
         let (questions, owners, metrics) = (parts.take(), parts.take(), parts.get());
         tasks.spawn(CacheSharing { status_handle, members, questions, owners, metrics }.run(tasks.stop()));
+        tasks.spawn_until_stop("the rules of validation", Arc::clone(&self).follow_validation(parts.get()));
+        tasks.spawn_until_stop("the verdicts about upstreams", self.store_verdicts(parts.get()));
     }
 
     fn report(&self, report: &mut NodeReport, details: &mut NodeDetails) {
         report.upstreams = self.resolver.get().map(|resolver| resolver.upstream_facts());
         details.warnings.extend(self.failing_upstreams());
+        details.warnings.extend(self.resolver.get().iter().flat_map(|it| unsigned::stripping_warnings(it)));
     }
 }

@@ -57,7 +57,7 @@ pub(crate) async fn flush(State(shared): Ctx, Path(name): Path<String>) -> Resul
 }
 
 impl ResolverFeature {
-    fn resolver(&self) -> Result<Arc<Resolver>, ApiError> {
+    pub(super) fn resolver(&self) -> Result<Arc<Resolver>, ApiError> {
         let message = "recursive resolution is off on this node; set an upstream with --upstream";
         self.resolver.get().ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, message))
     }

@@ -3,9 +3,14 @@
 pub(crate) mod commands;
 mod feature;
 pub(crate) mod handlers;
+mod negative_anchors;
 pub(crate) mod notices;
 mod sharing;
 mod state;
+mod unsigned;
+mod validation;
 
 pub(crate) use handlers::SILENT_UPSTREAMS;
 pub(crate) use state::ResolverFeature;
+pub(crate) use unsigned::{stripping_warnings, unvalidated_remarks};
+pub(crate) use validation::start_validation;

@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep};
 use super::draft::{SettingDraft, unprocessable};
 use super::report::{SettingOnNode, describe, on_node};
 use super::state::{Ctx, SettingsFeature};
+use super::validation::check_level;
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, read};
 use crate::cluster_state::EntryChange;
@@ -208,7 +209,9 @@ impl SettingsFeature {
             self.transactions.commit_config(caller, entry, None).await?;
         }
         drop(guard);
-        Ok(ChangedSetting { warnings: Vec::from_iter(warning.map(|it| it.text)), ..self.spread_of(change).await })
+        let spread = self.spread_of(change).await;
+        let unvalidated = self.unvalidated_after(std::slice::from_ref(&spread.change)).await;
+        Ok(ChangedSetting { warnings: warning.map(|it| it.text).into_iter().chain(unvalidated).collect(), ..spread })
     }
 
     /// Checks the changes of one setting in a change set, in their order. A loss must be accepted by each that removes something.
@@ -268,6 +271,7 @@ impl SettingsFeature {
             value = words.is_some().then(|| elements(Some(&checked.value)).map_or(checked.value, distinct));
         }
         let node_status = self.cluster.node_status().await;
+        check_level(key, value.as_deref(), node_status.level)?;
         let (who, node) = (caller.who().to_owned(), node_status.name.clone());
         let changed_ms = decisions.tables().next_change_ms(wall_ms());
         let change = ClusterSetting { key: key.to_owned(), value, before, changed_ms, who, node, unites: true };

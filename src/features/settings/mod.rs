@@ -10,6 +10,7 @@ mod hidden_routes;
 pub(crate) mod report;
 mod state;
 mod table_conflicts;
+mod validation;
 mod without_effect;
 
 pub(crate) use change::{CHANGE_SETTING, SERVICE};

@@ -8,6 +8,7 @@ use tokio::sync::{Mutex, watch};
 
 use crate::cluster::{Cluster, Component, Parts, ServedZones};
 use crate::config::SettingError;
+use crate::resolver::ResolverSlot;
 use crate::settings::{CheckedValue, ClusterSetting, NodeSetting};
 use crate::transaction::{Transactions, UrlSealer};
 
@@ -16,6 +17,7 @@ pub(crate) struct SettingsFeature {
     pub(super) served: ServedZones,
     pub(super) transactions: Arc<Transactions>,
     pub(super) settings: Arc<dyn SharedSettings>,
+    pub(super) resolver: Arc<ResolverSlot>,
     pub(super) urls: Arc<UrlSealer>,
     /// It is weak, because that feature holds this state too.
     pub(crate) validator: OnceLock<Weak<dyn SettingValidator>>,
@@ -32,6 +34,7 @@ impl Component for SettingsFeature {
             served: parts.get(),
             transactions: parts.component(),
             settings: parts.get(),
+            resolver: parts.get(),
             urls: parts.component(),
             validator: OnceLock::new(),
             lock: Mutex::default(),

@@ -12,6 +12,7 @@ use crate::cluster::{
 use crate::cluster_state::{ClusterSnapshot, ZoneKind, ZoneOperation};
 use crate::features::alias::all_remarks;
 use crate::features::resolver::notices::merge_resolution_failures;
+use crate::features::resolver::unvalidated_remarks;
 use crate::features::service_address::handlers;
 use crate::host::wall_ms;
 use crate::membership::MemberState;
@@ -90,6 +91,9 @@ impl StatusFeature {
         let pauses = zones.state().blocking().active_pauses(wall_ms() / 1000);
         let pauses = pauses.filter(|(group, _)| group.is_none() || !caller.is_public_reader());
         overview.summary.extend(pauses.map(|(group, end_s)| format!("; {}", pause_text(group, end_s))));
+        if let Some(resolver) = self.resolver.get().filter(|_| !caller.is_public_reader()) {
+            overview.unvalidated = unvalidated_remarks(&resolver);
+        }
         let files = self.files.remarks.borrow().clone();
         let readable = files.iter().filter(|file| caller.may_read(&zones, &file.origin));
         let remarks = &mut overview.remarks;
@@ -308,6 +312,7 @@ mod tests {
             ambiguous: 0,
             signed: false,
             mirrored: false,
+            private: false,
             provisional: false,
             stale: false,
         };

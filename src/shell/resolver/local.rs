@@ -52,6 +52,16 @@ pub fn is_special_use(name: &ZoneName) -> bool {
     std::iter::successors(Some(name.as_wire()), |name| wire_parent(name)).any(is_domain)
 }
 
+pub(super) fn is_single_label(name: &[u8]) -> bool {
+    name.first().is_some_and(|length| *length > 0 && usize::from(*length) + 2 == name.len())
+}
+
+/// Whether a query is about a host with a single-label name, and not about a top-level domain.
+pub(super) fn is_host_query(name: &[u8], rtype: u16) -> bool {
+    let is_about_zone = matches!(Rtype::from_int(rtype), Rtype::NS | Rtype::SOA | Rtype::DS | Rtype::DNSKEY);
+    is_single_label(name) && !is_domain(name) && !is_about_zone
+}
+
 /// The answer about a local name. `None` for all others. `name` is in wire form and lower case.
 pub(super) fn answer(name: &[u8], rtype: u16) -> Option<Message<Vec<u8>>> {
     let apex = std::iter::successors(Some(name), |name| wire_parent(name)).find(|domain| is_domain(domain))?;

@@ -4,6 +4,7 @@
 //! slot       the resolver that is in use
 //! resolver   the `cache`, and stale answers
 //!  ├─ local     names that only have a meaning here, such as that of the encrypted service (`discovery`)
+//!  ├─ validation  which upstreams and names are validated
 //!  ├─ merge     coalesces identical concurrent queries
 //!  ├─ owner     the member that queries the upstreams for all, or for a node whose upstreams fail (`resolver/members`)
 //!  ├─ route     the upstreams that `route_table` finds for a name: which is queried first, and fail-over
@@ -70,6 +71,7 @@ mod upstream;
 mod upstream_query;
 mod upstream_reply;
 mod use_limit;
+mod validation;
 mod validator;
 mod wire_answer;
 mod without_ipv6;
@@ -83,8 +85,9 @@ pub use resolver::Resolver;
 pub use response::{Answer, AnswerPart};
 pub use settings::{
     EncryptedService, ResolverSettings, RootZone, Route, UPSTREAM_SOCKETS, UpstreamAddress, UpstreamOrder,
-    UpstreamProtocol,
+    UpstreamProtocol, ValidationMode,
 };
 pub use slot::ResolverSlot;
 pub use tls_client::client_config;
 pub use trial::{any_answers, silent_upstreams};
+pub use validation::{ACCEPT_COMMAND, MissingSignatures, UnsignedUpstream, ValidationState};

@@ -72,6 +72,11 @@ impl NamedTransport {
         named
     }
 
+    /// Whether any of the current addresses is one of those meant.
+    pub(super) fn has_address(&self, is_meant: impl Fn(IpAddr) -> bool) -> bool {
+        self.addresses.load().iter().any(|(address, _)| is_meant(*address))
+    }
+
     fn lookup_key(&self) -> (String, Vec<UpstreamAddress>) {
         (self.host.clone(), if self.factory.uses_system { Vec::new() } else { self.factory.bootstrap.to_vec() })
     }

@@ -59,7 +59,9 @@ impl PlainTransport {
     pub(super) async fn ask(&self, query: &UpstreamQuery) -> Result<Message<Bytes>, Fault> {
         let (mode, time_limit) = {
             let (quirks, now) = (self.quirks.lock(), Instant::now());
-            (quirks.mode(now), quirks.time_limit(now))
+            // Signatures need EDNS. After some lost packets, validation must not fail until the quirk expires.
+            let mode = Some(quirks.mode(now)).filter(|mode| *mode != QueryMode::NoEdns || !query.checking_disabled);
+            (mode.unwrap_or(QueryMode::Udp), quirks.time_limit(now))
         };
         let mut first = pin!(self.ask_in(mode, query));
         match timeout(time_limit, &mut first).await {

@@ -3,6 +3,7 @@
 mod members;
 mod synthesis;
 mod unfiltered;
+mod validation;
 
 use std::net::IpAddr;
 use std::sync::atomic::AtomicBool;
@@ -16,6 +17,7 @@ use tokio::runtime::Handle;
 use tokio::time::{Instant, timeout};
 
 use super::cache::{AnswerCache, Epoch};
+use super::local::is_single_label;
 use super::merge::InFlightQueries;
 use super::message_records::has_type;
 use super::owner::QueryOwners;
@@ -25,6 +27,7 @@ use super::route_table::RouteTable;
 use super::settings::ResolverSettings;
 use super::upstream_query::UpstreamQuery;
 use super::upstream_reply::UpstreamReply;
+use super::validation::ValidationState;
 use super::without_ipv6::is_concerned;
 use super::{discovery, local};
 use crate::answer::{Deferred, holder_of};
@@ -68,8 +71,17 @@ pub struct Resolver {
 impl Resolver {
     /// A resolver with an empty cache. Must be called on a tokio runtime.
     pub fn start(settings: ResolverSettings, owners: impl Into<QueryOwners>, metrics: Arc<Metrics>) -> Arc<Resolver> {
-        let owners = owners.into();
-        let routes = RouteTable::new(&settings, metrics.clone());
+        Resolver::start_with(settings, owners.into(), Arc::default(), metrics)
+    }
+
+    /// The same with the verdicts and the rules of validation that earlier resolvers have used.
+    pub(super) fn start_with(
+        settings: ResolverSettings,
+        owners: QueryOwners,
+        validation: Arc<ValidationState>,
+        metrics: Arc<Metrics>,
+    ) -> Arc<Resolver> {
+        let routes = RouteTable::new(&settings, validation, metrics.clone());
         let cache = AnswerCache::new(settings.cache_bytes);
         let (running, owned, is_relayed, locality) = Default::default();
         let runtime = Handle::current();
@@ -344,8 +356,13 @@ impl Resolver {
             std::iter::once(name).chain(answer.targets()).any(|name| is_wire_at_or_below(name, &domain))
         };
         self.routes.root.flush();
-        let removed = self.cache.remove(|key, answer| leads_there(&key.name, answer));
-        // Any lookup in flight can lead there.
+        self.remove_answers(|key, answer| leads_there(&key.name, answer))
+    }
+
+    /// Removes some answers from the cache. Returns their number.
+    fn remove_answers(&self, is_meant: impl Fn(&OutsideQuestion, &Answer) -> bool) -> u64 {
+        let removed = self.cache.remove(is_meant);
+        // Any lookup in flight can lead to one of them.
         self.owned.detach();
         self.running.detach();
         removed
@@ -407,19 +424,7 @@ impl Resolver {
     fn route<'k>(&self, key: &'k OutsideQuestion) -> (&'k [u8], &Upstreams) {
         let (found, single) =
             (self.routes.find(holder_of(&key.name, RecordType(key.rtype))), &self.routes.single_label);
-        // These types are about a top-level domain, not a host.
-        let is_host = || {
-            is_single_label(&key.name)
-                && !local::is_domain(&key.name)
-                && !matches!(
-                    RecordType(key.rtype),
-                    RecordType::NS | RecordType::SOA | RecordType::DS | RecordType::DNSKEY
-                )
-        };
+        let is_host = || local::is_host_query(&key.name, key.rtype);
         if !single.is_empty() && found.0.len() == 1 && is_host() { (&key.name, single) } else { found }
     }
-}
-
-fn is_single_label(name: &[u8]) -> bool {
-    name.first().is_some_and(|length| *length > 0 && usize::from(*length) + 2 == name.len())
 }

@@ -11,12 +11,13 @@ use parking_lot::Mutex;
 use smallvec::SmallVec;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::anchors::Anchors;
-use super::settings::{UpstreamAddress, UpstreamOrder, UpstreamProtocol};
+use super::fault::Fault;
+use super::settings::{ResolverSettings, UpstreamAddress, UpstreamOrder, UpstreamProtocol};
 use super::transport::SharedByUpstreams;
 use super::upstream::{TrialQuery, Upstream};
 use super::upstream_query::UpstreamQuery;
 use super::upstream_reply::UpstreamReply;
+use super::validation::{Purpose, ValidationScope, ValidationScopes};
 use crate::metrics::Metrics;
 use crate::rendezvous::weight;
 use crate::zone::RecordType;
@@ -29,6 +30,8 @@ const GIVEN_HEDGE_AFTER: Duration = Duration::from_millis(800);
 const ROOT_HEDGE_AFTER: Duration = Duration::from_millis(2000);
 /// The longest time to wait for one that is far away.
 const LONGEST_HEDGE: Duration = Duration::from_millis(1000);
+/// How long to wait for a validated upstream before an unvalidated one is queried too. Fetching keys takes several queries.
+const UNVALIDATED_HEDGE_AFTER: Duration = Duration::from_millis(1500);
 /// How long to wait for the main upstreams before the fallback upstreams are queried.
 const FALLBACK_AFTER: Duration = Duration::from_secs(2);
 /// How long a client waits if all upstreams are failing. Trials in the background find out when one is back.
@@ -71,6 +74,7 @@ pub(super) struct Upstreams {
     order: UpstreamOrder,
     /// Equal on all nodes with the same upstreams, in any order.
     pub(super) fingerprint: u64,
+    pub(super) validation: Arc<ValidationScope>,
 }
 
 impl Deref for Upstreams {
@@ -86,20 +90,28 @@ impl Upstreams {
     pub(super) fn new(
         domain: &[u8],
         list: &[UpstreamAddress],
-        anchors: Option<&Anchors>,
+        validation: Arc<ValidationScope>,
         shared: &mut SharedByUpstreams,
     ) -> Upstreams {
         // Until there was another answer, upstreams are tried with a query that all of them can answer.
         let has_forwarder = list.iter().any(|address| address.protocol != UpstreamProtocol::Root);
         let trial = Arc::new(TrialQuery { query: Mutex::new(first_question(domain)), has_forwarder });
-        let upstream = |address| Arc::new(Upstream::new(address, anchors, shared, Arc::clone(&trial)));
+        let upstream = |address| Arc::new(Upstream::new(address, Arc::clone(&validation), shared, Arc::clone(&trial)));
         let fingerprint = list.iter().fold(0, |sum: u64, it| sum.wrapping_add(weight(&it.to_string(), "")));
         Upstreams {
             list: list.iter().map(upstream).collect(),
             fallback_from: list.len(),
             order: shared.order,
             fingerprint,
+            validation,
         }
+    }
+
+    /// Upstreams for all names that belong to no resolver. Must be called on a tokio runtime.
+    pub(super) fn unvalidated(list: &[UpstreamAddress], settings: &ResolverSettings) -> Upstreams {
+        let mut shared = SharedByUpstreams::new(settings, Arc::default());
+        let scope = ValidationScopes::new(settings, Arc::default()).scope(Purpose::Unvalidated, list, &mut shared);
+        Upstreams::new(&[0], list, scope, &mut shared)
     }
 
     /// Adds upstreams that are queried only if the others do not respond.
@@ -123,7 +135,7 @@ impl Upstreams {
     /// Queries upstreams until one gives a usable answer. If none does within the time, returns an unusable one, if any.
     pub(super) async fn ask(&self, query: &UpstreamQuery, time: Duration, metrics: &Metrics) -> Option<UpstreamReply> {
         match self.list.split_at(self.fallback_from) {
-            (main, []) => self.ask_among(main, query, time, metrics).await,
+            (main, []) => self.ask_among(main, query, false, time, metrics).await,
             (main, fallback) => Box::pin(self.ask_with_fallback([main, fallback], query, time, metrics)).await,
         }
     }
@@ -137,30 +149,43 @@ impl Upstreams {
         metrics: &Metrics,
     ) -> Option<UpstreamReply> {
         let (began, mut reply) = (Instant::now(), None);
-        if !all_fail(main) || all_fail(fallback) {
-            reply = self.ask_among(main, query, FALLBACK_AFTER.min(time / 2), metrics).await;
-            if reply.as_ref().is_some_and(|reply| reply.fault().is_none_or(|fault| !fault.is_refusal())) {
+        if !all_fail(main) || all_fail(fallback) || main.iter().any(|upstream| upstream.has_bogus_answers()) {
+            reply = self.ask_among(main, query, false, FALLBACK_AFTER.min(time / 2), metrics).await;
+            let concerns_upstreams = |fault: Fault| fault.is_refusal() || fault == Fault::Bogus && all_fail(main);
+            if reply.as_ref().is_some_and(|reply| !reply.fault().is_some_and(concerns_upstreams)) {
                 return reply;
             }
         }
-        self.ask_among(fallback, query, time.saturating_sub(began.elapsed()), metrics).await.or(reply)
+        let is_retry = reply.as_ref().is_some_and(UpstreamReply::is_bogus);
+        self.ask_among(fallback, query, is_retry, time.saturating_sub(began.elapsed()), metrics).await.or(reply)
     }
 
+    /// `is_retry` if another upstream has given a bogus answer.
     async fn ask_among(
         &self,
         list: &[Arc<Upstream>],
         query: &UpstreamQuery,
+        is_retry: bool,
         time: Duration,
         metrics: &Metrics,
     ) -> Option<UpstreamReply> {
-        let (order, mut asked, mut last) = (self.in_order(list), 0, None);
+        let is_validated = self.is_validated(query);
+        let (mut order, mut asked, mut last) = (self.in_order(list, is_validated), 0, None::<UpstreamReply>);
+        // A bogus answer is never retried without validation, also not after a client has repeated its query.
+        let mut needs_validation = is_retry || is_validated && list.iter().any(|it| it.has_bogus_answers());
         let mut running: Vec<Attempt> = Vec::new();
         // Those that have not answered yet, with the times when their answers are overdue.
-        let mut silent: SmallVec<(&Arc<Upstream>, Option<Instant>), 2> = SmallVec::new();
+        let mut silent: SmallVec<(Arc<Upstream>, Option<Instant>), 2> = SmallVec::new();
         let (began, mut next) = (Instant::now(), Instant::now());
-        while asked < order.len() || !running.is_empty() {
+        loop {
+            if needs_validation {
+                order.extract_if(asked.., |upstream| upstream.lacks_signatures()).for_each(drop);
+            }
+            if asked == order.len() && running.is_empty() {
+                break;
+            }
             // Nobody waits for upstreams that fail, only to hear the same from them.
-            let mut others = silent.iter().map(|(upstream, _)| *upstream).chain(&order[asked..]);
+            let mut others = silent.iter().map(|(upstream, _)| upstream).chain(&order[asked..]);
             if last.is_some() && others.all(|upstream| upstream.is_failing()) {
                 break;
             }
@@ -173,8 +198,15 @@ impl Upstreams {
                 let time_limit = self.time_limit(upstream);
                 // Those that may fail come last, and are queried at once: any of them can be back.
                 let is_suspect = upstream.is_suspect(self.order);
-                next = now + if is_suspect { Duration::ZERO } else { time_limit };
-                silent.push((upstream, Some(now + time_limit)));
+                let is_last_validated =
+                    is_validated && upstream.validates() && order.get(asked).is_some_and(|it| !it.validates());
+                next = now
+                    + match (is_suspect, is_last_validated) {
+                        (true, _) => Duration::ZERO,
+                        (false, true) => time_limit.max(UNVALIDATED_HEDGE_AFTER),
+                        (false, false) => time_limit,
+                    };
+                silent.push((Arc::clone(upstream), Some(now + time_limit)));
                 running.push(start_asking(Arc::clone(upstream), query.clone()));
                 continue;
             }
@@ -195,8 +227,12 @@ impl Upstreams {
             let answered = timeout_at(look_again.unwrap_or(deadline), first_of(&mut running)).await;
             let Ok((reply, upstream)) = answered else { continue };
             silent.retain(|(other, _)| !Arc::ptr_eq(other, &upstream));
+            let reply = reply.filter(|reply| reply.is_checked || !needs_validation);
             let is_usable = reply.as_ref().is_some_and(UpstreamReply::is_usable);
-            last = reply.or(last);
+            needs_validation |= reply.as_ref().is_some_and(UpstreamReply::is_bogus);
+            if is_usable || !last.as_ref().is_some_and(UpstreamReply::is_bogus) {
+                last = reply.or(last);
+            }
             if is_usable {
                 break;
             }
@@ -212,6 +248,13 @@ impl Upstreams {
         last
     }
 
+    /// Whether the answer of any upstream to a query would be validated.
+    fn is_validated(&self, query: &UpstreamQuery) -> bool {
+        !query.checking_disabled
+            && self.list.iter().any(|upstream| upstream.validates())
+            && !self.validation.state.is_exempt(&query.name)
+    }
+
     /// The error text for clients if no upstream works.
     pub(super) fn problem(&self) -> Option<String> {
         let problems: Option<Vec<String>> = self.list.iter().map(|upstream| upstream.problem()).collect();
@@ -219,12 +262,13 @@ impl Upstreams {
     }
 
     /// The upstreams, the best one first.
-    fn in_order(&self, list: &[Arc<Upstream>]) -> Vec<Arc<Upstream>> {
+    fn in_order(&self, list: &[Arc<Upstream>], is_validated: bool) -> Vec<Arc<Upstream>> {
         let mut order = list.to_vec();
         order.sort_by_key(|upstream| {
             // Full recursion is chosen for privacy and validation, so it precedes forwarders, which are usually faster.
             let is_ranked = self.order == UpstreamOrder::Fastest && !upstream.is_root();
-            (upstream.is_suspect(self.order), is_ranked.then(|| upstream.latency_ms()))
+            let rank = || (is_validated && upstream.lacks_signatures(), upstream.latency_ms());
+            (upstream.is_suspect(self.order), is_ranked.then(rank))
         });
         if self.order == UpstreamOrder::Fastest {
             // One that was slow once can be the fastest now.

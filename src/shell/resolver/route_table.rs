@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use hashbrown::HashMap;
 
-use super::anchors::Anchors;
 use super::local;
 use super::route::Upstreams;
 use super::settings::{ResolverSettings, UpstreamAddress};
 use super::transport::SharedByUpstreams;
+use super::validation::{Purpose, UpstreamSignatures, ValidationScopes, ValidationState, route_id};
 use crate::metrics::Metrics;
 use crate::recursion::RootEngine;
 use crate::zone::wire_parent;
@@ -27,18 +27,30 @@ pub(super) struct RouteTable {
     pub(super) single_label: Upstreams,
     /// The engine of the upstream `root`, in any route.
     pub(super) root: Arc<RootEngine>,
+    /// The validation of each address, in any route.
+    pub(super) signatures: Vec<Arc<UpstreamSignatures>>,
 }
 
 impl RouteTable {
     /// Must be called on a tokio runtime.
-    pub(super) fn new(settings: &ResolverSettings, metrics: Arc<Metrics>) -> RouteTable {
+    pub(super) fn new(
+        settings: &ResolverSettings,
+        validation: Arc<ValidationState>,
+        metrics: Arc<Metrics>,
+    ) -> RouteTable {
         let mut shared = SharedByUpstreams::new(settings, metrics);
-        let mut upstreams = |domain: &[u8], list: &[UpstreamAddress], anchors: Option<&Anchors>| {
-            Upstreams::new(domain, list, anchors, &mut shared)
+        let mut scopes = ValidationScopes::new(settings, validation);
+        let default_scope =
+            scopes.scope(Purpose::Default, settings.upstreams.iter().chain(&settings.fallback), &mut shared);
+        let [main, fallback] = [&settings.upstreams, &settings.fallback]
+            .map(|list| Upstreams::new(ROOT, list, Arc::clone(&default_scope), &mut shared));
+        let mut upstreams = |domain: &[u8], list: &[UpstreamAddress], purpose| {
+            Upstreams::new(domain, list, scopes.scope(purpose, list, &mut shared), &mut shared)
         };
         let mut domains = HashMap::<Box<[u8]>, _>::new();
         for route in &settings.routes {
-            let of_route = Arc::new(upstreams(route.domains[0].as_wire(), &route.upstreams, None));
+            let of_route =
+                Arc::new(upstreams(route.domains[0].as_wire(), &route.upstreams, Purpose::Route(route_id(route))));
             domains.extend(route.domains.iter().map(|domain| (domain.as_wire().into(), Arc::clone(&of_route))));
         }
         // Only resolvers of this network can know the names of its machines. An answer about them is never signed.
@@ -46,15 +58,19 @@ impl RouteTable {
         if !private.is_empty() {
             domains
                 .entry(local::MULTICAST.into())
-                .or_insert_with(|| upstreams(local::MULTICAST, &private, None).into());
+                .or_insert_with(|| upstreams(local::MULTICAST, &private, Purpose::Unvalidated).into());
         }
-        let others = domains.remove(ROOT).filter(|route| !route.is_empty()).unwrap_or_else(|| {
-            let [main, fallback] =
-                [&settings.upstreams, &settings.fallback].map(|list| upstreams(ROOT, list, settings.anchors.as_ref()));
-            Arc::new(main.with_fallback(fallback))
-        });
-        let single_label = upstreams(ROOT, &settings.single_label, None);
-        RouteTable { domains, others, single_label, root: shared.factory.root }
+        let others = domains
+            .remove(ROOT)
+            .filter(|route| !route.is_empty())
+            .unwrap_or_else(|| Arc::new(main.with_fallback(fallback)));
+        let single_label = upstreams(ROOT, &settings.single_label, Purpose::Unvalidated);
+        RouteTable { domains, others, single_label, root: shared.factory.root, signatures: scopes.into_upstreams() }
+    }
+
+    /// The default upstreams, and those of each domain.
+    pub(super) fn all(&self) -> impl Iterator<Item = &Upstreams> {
+        self.domains.values().chain([&self.others]).map(|upstreams| &**upstreams)
     }
 
     /// The closest domain at or above a name that has upstreams, with these. The name is in lower case.

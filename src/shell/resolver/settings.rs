@@ -66,15 +66,31 @@ pub struct ResolverSettings {
     pub private_domains: Vec<Name>,
     /// Whether address queries for single-label names are never forwarded.
     pub domain_needed: bool,
-    /// The keys to validate answers with. Without them the upstreams are trusted to validate. Answers from routes are
-    /// never validated, because internal domains are not part of the public tree.
+    /// The keys to validate answers with. Without them no forwarder is validated.
     pub anchors: Option<Anchors>,
+    /// Which forwarders are validated.
+    pub validation: ValidationMode,
+    /// The node's site.
+    pub site: String,
     /// The settings for full recursion.
     pub root: RootZone,
     /// The node's encrypted service, if it has one.
     pub encrypted: Option<EncryptedService>,
     /// The most UDP sockets for one upstream: each query has one of its own, with a random port.
     pub upstream_sockets: usize,
+}
+
+/// Which forwarders are validated, unless they are exempt.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ValidationMode {
+    /// None.
+    Off,
+    /// Those that have ever supplied signatures.
+    Auto,
+    /// The same, except in a cluster that had a private forwarder before validation became the default.
+    Unset,
+    /// All.
+    Always,
 }
 
 /// The root zone, for the upstream `root`.

@@ -21,7 +21,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use super::{OwnerRequest, Resolver, ResolverSettings, RootZone, Route, UpstreamOrder};
+use super::{OwnerRequest, Resolver, ResolverSettings, RootZone, Route, UpstreamOrder, ValidationMode};
 use crate::answer::Deferred;
 use crate::metrics::Metrics;
 use crate::resolution::OutsideQuestion;
@@ -102,6 +102,8 @@ fn settings(upstreams: &[SocketAddr]) -> ResolverSettings {
         private_domains: vec!["permitted.net.".parse().unwrap()],
         domain_needed: true,
         anchors: None,
+        validation: ValidationMode::Always,
+        site: String::new(),
         encrypted: None,
         upstream_sockets: 10,
     }

@@ -19,12 +19,8 @@ use crate::metrics::Metrics;
 /// Must be called on a tokio runtime.
 pub async fn any_answers(settings: &ResolverSettings, time: Duration) -> bool {
     let trial = ResolverSettings { upstream_sockets: 1, order: UpstreamOrder::Fastest, ..settings.clone() };
-    let upstreams = Upstreams::new(
-        &[0],
-        if trial.upstreams.is_empty() { &trial.fallback } else { &trial.upstreams },
-        None,
-        &mut SharedByUpstreams::new(&trial, Arc::default()),
-    );
+    let list = if trial.upstreams.is_empty() { &trial.fallback } else { &trial.upstreams };
+    let upstreams = Upstreams::unvalidated(list, &trial);
     upstreams.ask(&first_question(&[0]), time, &Metrics::default()).await.is_some()
 }
 

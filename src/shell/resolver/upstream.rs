@@ -5,12 +5,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use bytes::Bytes;
+use domain::base::Message;
+use domain::base::iana::Rcode;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::addresses::Addresses;
-use super::anchors::Anchors;
 use super::fault::Fault;
 use super::health::{HealthChange, HealthEvent, UpstreamHealth};
 use super::latency::Latency;
@@ -19,7 +21,8 @@ use super::settings::{UpstreamAddress, UpstreamOrder, UpstreamProtocol};
 use super::transport::{SharedByUpstreams, UpstreamTransport};
 use super::upstream_query::UpstreamQuery;
 use super::upstream_reply::UpstreamReply;
-use super::validator::{UseLimit, Validator, Validity};
+use super::validation::{UpstreamSignatures, ValidationScope};
+use super::validator::{UseLimit, Validity};
 use crate::encryption::without_secrets;
 use crate::host::{unix_time, wall_ms};
 use crate::metrics::{Metrics, UpstreamTime};
@@ -45,7 +48,8 @@ pub(super) struct Upstream {
     shown: Arc<str>,
     metrics: Arc<Metrics>,
     transport: UpstreamTransport,
-    validator: Option<Validator>,
+    scope: Arc<ValidationScope>,
+    signatures: Arc<UpstreamSignatures>,
     health: Mutex<UpstreamHealth>,
     trial: Arc<TrialQuery>,
     /// Runs the trials. The runtime of a query can end before them.
@@ -61,12 +65,12 @@ impl Upstream {
     /// Must be called on a tokio runtime.
     pub(super) fn new(
         address: &UpstreamAddress,
-        anchors: Option<&Anchors>,
+        scope: Arc<ValidationScope>,
         shared: &mut SharedByUpstreams,
         trial: Arc<TrialQuery>,
     ) -> Upstream {
         let transport = shared.transport(address);
-        let validator = Validator::new(anchors, transport.clone());
+        let signatures = scope.upstream(address);
         let (address, metrics) = (address.clone(), Arc::clone(&shared.metrics));
         let shown = without_secrets(&address.to_string()).into();
         let (health, answered, latency, asked, failed) = Default::default();
@@ -76,7 +80,8 @@ impl Upstream {
             shown,
             metrics,
             transport,
-            validator,
+            scope,
+            signatures,
             health,
             trial,
             runtime,
@@ -149,8 +154,10 @@ impl Upstream {
         let question = self.trial_query();
         let _ = self.transport.ask(&question).await;
         let began = Instant::now();
-        if self.transport.ask(&question).await.is_ok() {
+        if let Ok(response) = self.transport.ask(&question).await {
             self.latency.lock().replace(began.elapsed(), Instant::now());
+            // A slower upstream is preferred if only its answers can be validated.
+            self.scope.observe(&self.signatures, &question.name, &response).await;
         }
     }
 
@@ -209,29 +216,56 @@ impl Upstream {
         self.health.lock().trouble().is_some_and(|trouble| trouble.fault.is_refusal())
     }
 
-    async fn request(&self, mut query: UpstreamQuery) -> Result<UpstreamReply, Fault> {
+    async fn request(&self, query: UpstreamQuery) -> Result<UpstreamReply, Fault> {
+        let was_validated = self.validates();
+        let (mut message, mut validity) = (self.exchange(&query).await?, None);
         // A client that validates itself gets what there is.
-        let validator = self.validator.as_ref().filter(|_| !query.checking_disabled);
-        query.checking_disabled |= validator.is_some_and(Validator::needs_checking_disabled);
-        let message = self.transport.ask(&query).await?;
+        if !query.checking_disabled {
+            self.scope.observe(&self.signatures, &query.name, &message).await;
+            // The query had no CD bit, so the upstream may have withheld a bogus answer.
+            if !was_validated && message.header().rcode() == Rcode::SERVFAIL && self.validates() {
+                message = Box::pin(self.exchange(&query)).await?;
+            }
+            validity = self.scope.check(&self.signatures, &query, &message).await;
+        }
+        let is_checked = validity.is_some() || self.is_root();
+        let (is_authentic, invalid, message, limit) = match validity {
+            None => (message.header().ad() && self.address.is_trusted(), None, message, UseLimit::default()),
+            Some(Validity::Secure(checked, limit)) => (true, None, checked, limit),
+            Some(Validity::Insecure(checked, limit)) => (false, None, checked, limit),
+            Some(Validity::Stripped(reason) | Validity::Bogus(reason) | Validity::Indeterminate(reason)) => {
+                (false, Some(reason), message, UseLimit::default())
+            }
+        };
+        Ok(UpstreamReply { message, is_authentic, is_checked, invalid, limit, upstream: Arc::clone(&self.shown) })
+    }
+
+    async fn exchange(&self, query: &UpstreamQuery) -> Result<Message<Bytes>, Fault> {
+        let checking_disabled =
+            query.checking_disabled || self.scope.needs_checking_disabled(&self.signatures, &query.name);
+        let message = self.transport.ask(&UpstreamQuery { checking_disabled, ..query.clone() }).await?;
         if Addresses::read(&message, &query.name).is_none() && !message_records::is_complete(&message) {
             return Err(Fault::Malformed);
         }
         if message_records::is_referral(&message) {
             return Err(Fault::Referral);
         }
-        let (is_authentic, invalid, message, limit) = match validator {
-            None => (message.header().ad() && self.address.is_trusted(), None, message, UseLimit::default()),
-            // A future of some kilobytes, which most answers do not need.
-            Some(validator) => match Box::pin(validator.check(&message, &|_| false)).await {
-                Validity::Secure(checked, limit) => (true, None, checked, limit),
-                Validity::Insecure(checked, limit) => (false, None, checked, limit),
-                Validity::Stripped(reason) | Validity::Bogus(reason) | Validity::Indeterminate(reason) => {
-                    (false, Some(reason), message, UseLimit::default())
-                }
-            },
-        };
-        Ok(UpstreamReply { message, is_authentic, invalid, limit, upstream: Arc::clone(&self.shown) })
+        Ok(message)
+    }
+
+    /// Whether its answers are validated.
+    pub(super) fn validates(&self) -> bool {
+        self.scope.validates(&self.signatures)
+    }
+
+    /// Whether the upstream is suspect or fails because its answers are bogus.
+    pub(super) fn has_bogus_answers(&self) -> bool {
+        self.health.lock().trouble().is_some_and(|trouble| trouble.fault == Fault::Bogus)
+    }
+
+    /// Whether the upstream is used without validation, because its answers have had no signatures.
+    pub(super) fn lacks_signatures(&self) -> bool {
+        self.signatures.is_used_unvalidated() && !self.validates()
     }
 
     /// The error text for clients if the upstream fails. They need not know its address.

@@ -17,6 +17,8 @@ pub(super) struct UpstreamReply {
     pub(super) message: Message<Bytes>,
     /// Whether the answer was validated, by this node or by an upstream on the same machine.
     pub(super) is_authentic: bool,
+    /// Whether this node validates the answers of its upstream.
+    pub(super) is_checked: bool,
     /// Why the answer is invalid.
     pub(super) invalid: Option<Reason>,
     /// How validation limits its use.
@@ -29,6 +31,12 @@ impl UpstreamReply {
     /// Whether this answers the query, and other upstreams need not be asked.
     pub(super) fn is_usable(&self) -> bool {
         self.fault().is_none()
+    }
+
+    /// Whether the answer has failed validation on this node.
+    pub(super) fn is_bogus(&self) -> bool {
+        let is_reported = || Reason::of_upstream(&self.message).is_some_and(|reason| reason.is_bogus());
+        self.invalid.is_some() || self.is_checked && self.message.header().rcode() == Rcode::SERVFAIL && is_reported()
     }
 
     pub(super) fn fault(&self) -> Option<Fault> {

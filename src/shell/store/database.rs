@@ -15,7 +15,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::room::{self, Refusal};
-use super::rows::{CHUNKS, HEADS, JOURNAL, META, META_FORMAT, META_LIST_FILES, TABLES, transact};
+use super::rows::{CHUNKS, HEADS, JOURNAL, META, META_FORMAT, META_LIST_FILES, META_VALIDATES, TABLES, transact};
 use super::{BackupError, Retention, StoreError, StoreSnapshot, commit, history, home, load, migrate};
 use crate::expiry_clock::ExpiryClock;
 use crate::host::wall_ms;
@@ -293,6 +293,7 @@ fn create(
 fn make_tables(transaction: &WriteTransaction) -> Result<(), redb::Error> {
     transaction.open_table(META)?.insert(META_FORMAT, FORMAT.to_be_bytes().as_slice())?;
     transaction.open_table(META)?.insert(META_LIST_FILES, b"[]".as_slice())?;
+    transaction.open_table(META)?.insert(META_VALIDATES, b"".as_slice())?;
     transaction.open_table(JOURNAL)?;
     transaction.open_table(HEADS)?;
     transaction.open_table(CHUNKS)?;

@@ -7,7 +7,9 @@ use std::sync::Arc;
 use redb::{Database, ReadTransaction, ReadableDatabase, ReadableTable};
 
 use super::StoreError;
-use super::rows::{CHUNKS, CheckpointHead, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, RowError, RowKey, existing};
+use super::rows::{
+    CHUNKS, CheckpointHead, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, META_VALIDATES, RowError, RowKey, existing,
+};
 use crate::replica::{Batch, Facts, FileNote, IncarnationId, SavedZone, StoredState};
 use crate::zone::Name;
 
@@ -39,7 +41,9 @@ fn read(database: &Database) -> Result<StoredState, Damage> {
     let histories = super::history::heads(&transaction)?;
     let (facts, file_notes) = (read_facts(&transaction)?, read_file_notes(&transaction)?);
     let last_edits = super::history::last_edits(&transaction, &histories)?;
+    let predates_validation = facts.initialised && transaction.open_table(META)?.get(META_VALIDATES)?.is_none();
     Ok(StoredState {
+        predates_validation,
         facts,
         zones: zones.into_values().collect(),
         histories,

@@ -18,6 +18,8 @@ pub(super) const META_FACTS: &str = "facts";
 pub(super) const META_HOME: &str = "home";
 /// Row of [`META`]: the `file://` sources of blocklists from before the upgrade that need no approval, as a JSON array.
 pub(super) const META_LIST_FILES: &str = "list files";
+/// Row of [`META`], without a value: the release that created the store validates forwarded answers by default.
+pub(super) const META_VALIDATES: &str = "validates";
 
 /// Batches by incarnation and position.
 pub(super) const JOURNAL: TableDefinition<'static, (&'static [u8; 16], u64), &'static [u8]> =

@@ -24,7 +24,7 @@ fn each_kind_of_control_changes_its_setting() {
     let (node, browser) = (&cluster.nodes[0], logged_in(&cluster.nodes[0], "admin", "settings"));
     let has = |wanted: &[(&str, &str)]| wanted.iter().all(|(key, part)| value(node, key).contains(part));
     browser.select("Order", "In the listed order");
-    browser.click("switch", "Validate answers from upstream servers");
+    browser.select("Validate upstreams", "Always");
     browser.press("Add forwarder");
     browser.fill("Domain or network 1", "*.corp.internal");
     browser.fill("Forward to 1", "127.0.0.2:5, 127.0.0.3:5");

@@ -19,7 +19,7 @@ use crate::support::cluster::Cluster;
 use crate::support::harness::*;
 
 /// The names of the two releases that run beside the present program.
-const PREVIOUS: &str = "previous";
+pub(crate) const PREVIOUS: &str = "previous";
 const BEFORE_TABLES: &str = "before-tables";
 /// A zone with an error in its file on one node.
 const FAULTY: &str = "faulty.test";
@@ -29,7 +29,7 @@ const MISSING: &str = "missing.test";
 const NONE: usize = usize::MAX;
 
 /// The program of a release that `tests/releases/build.sh` knows.
-fn release(name: &str) -> String {
+pub(crate) fn release(name: &str) -> String {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases/build.sh");
     let built = run(text(&script), &[name]);
     assert!(built.status.success(), "{}", said(&built));

@@ -132,7 +132,7 @@ fn encrypted_node(internet: &Internet, ip: &str) -> Node {
         file("tls.pem"),
         file("tls.key"),
     );
-    std::fs::write(&config, content).expect("it is ours");
+    std::fs::write(&config, content + "[resolver]\n" + &internet.trust_anchor()).expect("it is ours");
     internet.node(ip, &["--upstream", UNBOUND, "--config", text(&config)])
 }
 

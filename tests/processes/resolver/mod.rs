@@ -19,3 +19,4 @@ pub(crate) mod one_resolver;
 pub(crate) mod queries;
 pub(crate) mod resolving;
 mod signed_tree;
+mod validation;

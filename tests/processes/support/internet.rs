@@ -84,17 +84,27 @@ impl Internet {
         node.dns = SocketAddr::new(ip.parse().expect("an address"), 53);
         node.wrapper = ["ip", "netns", "exec", &self.space, PROGRAM].map(str::to_owned).to_vec();
         node.flags.extend(flags.iter().map(|&flag| flag.to_owned()));
+        if !flags.contains(&"--config") {
+            let file = self.scene.path("trusting.toml");
+            std::fs::write(&file, format!("[resolver]\n{}", self.trust_anchor())).expect("it is ours");
+            node = node.flag("--config", text(&file));
+        }
         node.save(ORIGIN, zone);
         node.start();
         until("the node's zone", || self.dig(ip, &["+short", ORIGIN, "NS"]).contains("ns"));
         node
     }
 
+    /// The setting in `[resolver]` by which a node trusts this root.
+    pub(crate) fn trust_anchor(&self) -> String {
+        format!("trust-anchor = {:?}\n", self.scene.path("internet/run/root.key"))
+    }
+
     /// A configuration file for nodes that validate with the keys of this root, or that begin at this root.
     pub(crate) fn validating(&self) -> String {
         let file = self.scene.path("validating.toml");
-        let [keys, hints] = ["root.key", "root.hints"].map(|name| self.scene.path("internet/run").join(name));
-        let settings = format!("validate = true\ntrust-anchor = {keys:?}\nroot-hints = {hints:?}\n");
+        let hints = self.scene.path("internet/run/root.hints");
+        let settings = format!("validate = true\n{}root-hints = {hints:?}\n", self.trust_anchor());
         std::fs::write(&file, format!("[resolver]\n{settings}")).expect("it is ours");
         text(&file).to_owned()
     }

@@ -36,6 +36,7 @@ const NOUNS = {
   "catalog-zone": "catalog zone",
   secondary: "secondary zone",
   blocklist: "list",
+  "negative-anchor": "negative trust anchor",
 };
 /** @type {Record<string, string>} */
 const ZONE_VERBS = {

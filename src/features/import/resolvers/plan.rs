@@ -118,7 +118,7 @@ impl Imported {
             );
             self.note_setting(
                 "resolver.validate",
-                "answers for routed domains are not validated; remove routes to servers that you do not trust",
+                "answers from routes to private addresses are not validated; remove routes to servers that you do not trust",
             );
         }
         let routes = existing.list("resolver.routes");

@@ -14,6 +14,7 @@ use super::report::Report;
 use super::settings::{LOG_FILE_AGE, endpoint, is_public_root_key};
 use crate::net::network;
 use crate::text::shell_word;
+use crate::validation_policy::is_private_use;
 use crate::zone::Name;
 
 const ONLY_ROOT_ANCHOR: &str = "only the root zone has a trust anchor; see resolver.trust-anchor and resolver.validate";
@@ -155,9 +156,12 @@ fn setting(statement: &Statement, modules: &Modules<'_>, imported: &mut Imported
         ("trust-anchor", _) if !is_public_root_key(value) => imported.report.note(ONLY_ROOT_ANCHOR),
         ("trust-anchor", _) => imported.enable("resolver.validate", Some(modules.validates)),
         ("domain-insecure", _) => {
-            if modules.validates && !value.parse().is_ok_and(|name| imported.is_routed(&name)) {
+            if modules.validates
+                && !value.parse().is_ok_and(|name: Name| imported.is_routed(&name) || is_private_use(name.as_wire()))
+            {
                 imported.report.note(
-                    "only local names and routed domains are exempt from validation; add a route to resolver.routes",
+                    "only private-use domains and routes to private addresses are exempt from validation; add a route to \
+                     resolver.routes, or use `grapevine nta add`",
                 );
             }
         }

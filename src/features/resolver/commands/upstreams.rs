@@ -1,15 +1,28 @@
-//! `grapevine upstream list`: lists the resolvers that the node asks about names outside its zones.
+//! `grapevine upstream`: the resolvers that the node queries for names outside its zones.
 
 use std::fmt::Write;
 
 use crate::cli::{CommandFailure, Exit, OutputArgs, TextTable, span};
 use crate::features::resolver::handlers::RESOLVER;
+use crate::features::resolver::unsigned::ACCEPT_UNSIGNED;
 use crate::host::wall_ms;
 use crate::resolution::{ResolverReport, UpstreamProblem};
 
 pub(crate) fn run(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let report = args.control.ask(RESOLVER)?;
     args.json.print(&report, || render(&report, wall_ms()))?;
+    Ok(Exit::Ok)
+}
+
+pub(crate) fn accept_unsigned(args: &OutputArgs) -> Result<Exit, CommandFailure> {
+    let accepted = args.control.ask(ACCEPT_UNSIGNED)?;
+    args.json.print(&accepted, || match &accepted[..] {
+        [] => "nothing was changed: no upstream of this node has stopped supplying DNSSEC signatures\n".to_owned(),
+        all => all
+            .iter()
+            .map(|it| format!("{it} is used without validation until it supplies signatures again\n"))
+            .collect(),
+    })?;
     Ok(Exit::Ok)
 }
 

@@ -93,8 +93,9 @@ function resolverTab() {
       },
       {
         key: "resolver.validate",
-        help: "Forged or expired answers become SERVFAIL. Conditional forwarding is not validated.",
-        label: "Validate answers from upstream servers",
+        help: "Forged or expired answers become SERVFAIL. Private-use domains are exempt.",
+        label: "Validate upstreams",
+        options: { auto: "If they supply signatures", true: "Always", false: "Never" },
       },
       {
         key: "resolver.order",

@@ -166,6 +166,7 @@ fn attention(status: &Status, now_ms: u64, all: bool) -> String {
     let sections = [
         ("\nserved, but probably unintended:\n", &overview.remarks, MAX_REMARKS),
         ("\nsettings that differ between nodes:\n", &overview.settings, MAX_SETTINGS),
+        ("\nwithout DNSSEC validation:\n", &overview.unvalidated, MAX_REMARKS),
     ];
     for (title, lines, most) in sections.into_iter().filter(|(_, lines, _)| !lines.is_empty()) {
         text.push_str(title);

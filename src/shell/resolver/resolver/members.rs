@@ -54,7 +54,13 @@ impl Resolver {
         is_relay: bool,
     ) -> Option<SharedAnswer> {
         let question = self.of_member(question)?;
-        let upstreams = Some(self.route(&question).1).filter(|it| self.fingerprint(it) == fingerprint)?;
+        let upstreams = self.route(&question).1;
+        // A member that validates forwarders gets answers only from nodes that validate in the same way.
+        let difference = fingerprint ^ self.fingerprint(upstreams);
+        let has_anchors = || !upstreams.validation.state.rules().negative_anchors.is_empty();
+        if difference != upstreams.validation.fingerprint() && (difference != 0 || has_anchors()) {
+            return None;
+        }
         if !self.is_adapted(&question) {
             let answer = self.answer_as_owner(&question).await;
             if !answer.is_withheld() {
@@ -160,7 +166,7 @@ impl Resolver {
         let ((reply, answer), upstreams) = (oneshot::channel(), self.route(key).1);
         let upstream_ms = upstreams.iter().map(|upstream| upstream.latency_ms()).min().unwrap_or(0);
         let is_routed = self.is_routed(key);
-        let (question, upstreams) = (key.clone(), self.fingerprint(upstreams));
+        let (question, upstreams) = (key.clone(), self.fingerprint(upstreams) ^ upstreams.validation.fingerprint());
         if !self.owners.pass_on(OwnerRequest { question, upstream_ms, upstreams, is_routed, relay_attempt, reply }) {
             return None;
         }
@@ -170,6 +176,9 @@ impl Resolver {
             return Some(None);
         };
         self.metrics.resolved_by_members.inc();
+        if !key.checking_disabled && !answer.is_authentic() {
+            self.route(key).1.validation.note_shared_answer();
+        }
         Some(Some(self.accept(key, self.translated(key, answer).await, began)))
     }
 

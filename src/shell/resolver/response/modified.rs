@@ -20,6 +20,16 @@ impl Answer {
         Answer { modification: Some(modification), ..self }
     }
 
+    /// Whether the answer has passed DNSSEC validation.
+    pub(in crate::resolver) fn is_authentic(&self) -> bool {
+        self.is_authentic
+    }
+
+    /// Whether the answer has failed DNSSEC validation.
+    pub(in crate::resolver) fn is_bogus(&self) -> bool {
+        self.is_failure() && self.error.as_ref().is_some_and(|error| error.is_bogus())
+    }
+
     /// Whether clients get it instead of an answer with a private address.
     pub(in crate::resolver) fn is_withheld(&self) -> bool {
         self.modification == Some(Modification::Rebinding)
@@ -57,10 +67,9 @@ impl Answer {
 
     /// Whether DNS64 needs the A records. Errors count as an empty answer (§5.1.2), except validation failures (§5.5).
     pub(in crate::resolver) fn lacks_ipv6(&self) -> bool {
-        let is_bogus = self.is_failure() && self.error.as_ref().is_some_and(|error| error.is_bogus());
         (self.next.is_none() || self.is_failure())
             && self.full.rcode() != Rcode::NXDOMAIN
-            && !is_bogus
+            && !self.is_bogus()
             && !self.has_ipv6()
     }
 

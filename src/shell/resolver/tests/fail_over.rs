@@ -10,7 +10,6 @@ use super::scripted_server::{Asked, ScriptedServer};
 use super::*;
 use crate::resolution::UpstreamReport;
 use crate::resolver::route::Upstreams;
-use crate::resolver::transport::SharedByUpstreams;
 
 fn normal(asked: &Asked<'_>) -> Option<Vec<u8>> {
     Some(response(asked.message.as_slice(), 300, true))
@@ -65,8 +64,7 @@ async fn in_the_given_order_others_are_only_asked_while_the_first_one_fails() {
 async fn trials_begin_with_each_silence_and_outlast_the_thread_that_noticed_it() {
     let server = ScriptedServer::start(normal).await;
     let settings = settings(&[server.address]);
-    let upstreams =
-        Upstreams::new(&[0], &settings.upstreams, None, &mut SharedByUpstreams::new(&settings, Arc::default()));
+    let upstreams = Upstreams::unvalidated(&settings.upstreams, &settings);
     let until = async |what: &str, is_so: &dyn Fn() -> bool| {
         let end = Instant::now() + DEADLINE;
         while !is_so() {
@@ -114,8 +112,7 @@ async fn an_upstream_that_refuses_only_the_probe_for_the_root_is_not_failing() {
     })
     .await;
     let settings = settings(&[server.address]);
-    let upstreams =
-        Upstreams::new(&[0], &settings.upstreams, None, &mut SharedByUpstreams::new(&settings, Arc::default()));
+    let upstreams = Upstreams::unvalidated(&settings.upstreams, &settings);
     upstreams[0].note_silence();
     while upstreams[0].is_suspect(UpstreamOrder::Fastest) {
         assert!(!upstreams[0].is_failing());

@@ -317,6 +317,10 @@ impl Work<'_> {
             dig(self.worked.dns, &["+rec", name, "A"]);
         }
         self.uses("upstreams", &[]);
+        self.uses("upstream accept-unsigned", &[]);
+        self.uses("nta add", &["broken.example.org"]);
+        self.uses("nta list", &[]);
+        self.uses("nta remove", &["broken.example.org"]);
         self.uses("cache show", &["outside.example.org"]);
         self.uses("cache flush", &["outside.example.org"]);
         self.uses("zone mirror", &["mirrored.example", &upstream.to_string()]);

@@ -1,0 +1,75 @@
+//! Upstreams that supply no DNSSEC signatures: the messages about them, and their acceptance.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+
+use super::state::Ctx;
+use crate::admin::api_request::{ApiRequest, post};
+use crate::admin::{ApiError, Caller};
+use crate::cluster_state::EntryChange;
+use crate::resolver::{ACCEPT_COMMAND, MissingSignatures, Resolver, UnsignedUpstream};
+use crate::tables::{Kind, RowChange};
+use crate::transaction::{ALL_MEMBERS, Confirmation};
+use crate::validation_policy::SigningUpstream;
+
+/// The upstreams that are used without validation although the settings ask for it. They need no attention.
+pub(crate) fn unvalidated_remarks(resolver: &Resolver) -> Vec<String> {
+    let unsigned = resolver.unsigned_upstreams().into_iter().filter(|it| it.missing == MissingSignatures::Unvalidated);
+    let unsigned = unsigned.map(|UnsignedUpstream { address, .. }| {
+        format!("the upstream {address} supplies no DNSSEC signatures, so its answers are not validated")
+    });
+    let inherited = resolver.has_inherited_forwarder().then(|| {
+        let when = if resolver.is_upgrading() { " when all members are upgraded" } else { "" };
+        format!(
+            "forwarded answers are not validated: the cluster had a private forwarder before its upgrade, and may depend on \
+             unsigned internal names; `grapevine settings set resolver.validate auto` starts DNSSEC validation{when}"
+        )
+    });
+    inherited.into_iter().chain(unsigned).collect()
+}
+
+/// The upstreams whose answers fail, because they supply no signatures.
+pub(crate) fn stripping_warnings(resolver: &Resolver) -> Vec<String> {
+    resolver.unsigned_upstreams().iter().filter_map(warning).collect()
+}
+
+fn warning(UnsignedUpstream { address, missing, .. }: &UnsignedUpstream) -> Option<String> {
+    match missing {
+        MissingSignatures::Unvalidated => None,
+        MissingSignatures::Stopped => Some(format!(
+            "the upstream {address} has stopped supplying DNSSEC signatures, so its answers fail; if that is expected, as \
+             with a new router, `{ACCEPT_COMMAND}` uses it without validation"
+        )),
+        MissingSignatures::Required => Some(format!(
+            "the upstream {address} supplies no DNSSEC signatures, so its answers fail; replace it, because validation is \
+             required while resolver.validate is true or root is an upstream"
+        )),
+    }
+}
+
+pub(crate) const ACCEPT_UNSIGNED: ApiRequest<(), Vec<String>> = post(
+    "/v1/resolver/accept-unsigned",
+    "Use this node's upstreams that have stopped supplying DNSSEC signatures without validation, and list them",
+);
+
+pub(super) async fn accept(State(shared): Ctx, caller: Caller) -> Result<(Confirmation, Json<Vec<String>>), ApiError> {
+    let resolver = shared.resolver()?;
+    resolver.probe_signatures().await;
+    let mut unsigned = resolver.unsigned_upstreams();
+    let stopped = Vec::from_iter(unsigned.extract_if(.., |it| it.missing == MissingSignatures::Stopped));
+    if let Some(reason) = unsigned.iter().find_map(warning).filter(|_| stopped.is_empty()) {
+        return Err(ApiError::new(StatusCode::CONFLICT, format!("nothing was changed: {reason}")));
+    }
+    let state = shared.resolver.validation();
+    state.forget(|id| stopped.iter().any(|upstream| upstream.id == id));
+    let stored = stopped.iter().filter(|upstream| state.rules().signing.contains(&upstream.id));
+    let rows =
+        Vec::from_iter(stored.map(|it| RowChange::discard::<SigningUpstream>(&SigningUpstream { id: it.id }.key())));
+    let mut confirmation = Confirmation::default();
+    if !rows.is_empty() {
+        confirmation = shared.transactions.commit_config(&caller, EntryChange::Rows(rows), Some(ALL_MEMBERS)).await?;
+    }
+    shared.apply_rules();
+    Ok((confirmation, Json(stopped.into_iter().map(|upstream| upstream.address).collect())))
+}

@@ -1,0 +1,261 @@
+//! Whether an upstream supplies DNSSEC signatures. Many routers strip them.
+//!
+//! The responses to clients' queries decide that where they can. Otherwise a probe for the root's SOA record does, which is
+//! always signed. The validity of a signature never matters here.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use domain::base::Message;
+use domain::base::iana::{ExtendedErrorCode, Rcode, Rtype};
+use parking_lot::Mutex;
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::state::ValidationState;
+use crate::encryption::without_secrets;
+use crate::rendezvous::weight;
+use crate::resolver::message_records::{has_type, is_answer};
+use crate::resolver::reason::Reason;
+use crate::resolver::settings::{ResolverSettings, UpstreamAddress, UpstreamProtocol};
+use crate::resolver::transport::UpstreamTransport;
+use crate::resolver::upstream_query::UpstreamQuery;
+use crate::resolver::validator::{Validator, Validity};
+use crate::validation_policy::is_private_use;
+use crate::zone::{Name, RecordType};
+
+/// The command that accepts an upstream that has stopped supplying signatures.
+pub const ACCEPT_COMMAND: &str = "grapevine upstream accept-unsigned";
+
+/// How long the response to a probe may take.
+const PROBE_TIME: Duration = Duration::from_secs(2);
+/// How long unsigned answers wait for a probe. Resolvers have the root in their caches, so it takes one round trip.
+const PROBE_WAIT: Duration = Duration::from_millis(100);
+/// The pause between probes while answers contradict the verdict.
+const SHORT_PAUSE: Duration = Duration::from_secs(1);
+/// The pause between probes that decide nothing.
+const LONG_PAUSE: Duration = Duration::from_secs(60);
+
+/// The consequence of an upstream's missing signatures.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum MissingSignatures {
+    /// It has never supplied any, and is used without validation.
+    Unvalidated,
+    /// It has supplied them before. Its answers fail until a user accepts the change.
+    Stopped,
+    /// The settings require validation, so its answers fail.
+    Required,
+}
+
+/// An upstream that supplies no signatures.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct UnsignedUpstream {
+    /// Its id in the tables.
+    pub id: u64,
+    /// Its address, for display.
+    pub address: String,
+    /// The consequence.
+    pub missing: MissingSignatures,
+}
+
+/// The result of a probe.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Probed {
+    Signed,
+    /// The response has no signature, or is a refusal.
+    Unsigned,
+    /// There is no response, or it is SERVFAIL.
+    Undecided,
+}
+
+/// The start of a probe, and its result once it has ended.
+type Probe = (Instant, watch::Receiver<Option<Probed>>);
+
+/// The validator and the verdict for one address. All routes to it share them.
+#[derive(Debug)]
+pub(in crate::resolver) struct UpstreamSignatures {
+    pub(super) id: u64,
+    pub(super) address: UpstreamAddress,
+    transport: UpstreamTransport,
+    validator: Option<Validator>,
+    state: Arc<ValidationState>,
+    missing: Mutex<Option<MissingSignatures>>,
+    last_probe: Mutex<Option<Probe>>,
+    /// Runs the probes. The runtime of a query can end before them.
+    runtime: Handle,
+}
+
+impl UpstreamSignatures {
+    /// Must be called on a tokio runtime.
+    pub(super) fn new(
+        address: &UpstreamAddress,
+        transport: UpstreamTransport,
+        settings: &ResolverSettings,
+        state: Arc<ValidationState>,
+    ) -> UpstreamSignatures {
+        // At another site, a private address is another server.
+        let id = weight(&address.to_string(), if address.is_private() { &settings.site } else { "" });
+        let validator = Validator::new(settings.anchors.as_ref(), transport.clone());
+        let ((missing, last_probe), runtime) = (Default::default(), Handle::current());
+        UpstreamSignatures { id, address: address.clone(), transport, validator, state, missing, last_probe, runtime }
+    }
+
+    pub(super) fn is_root(&self) -> bool {
+        self.address.protocol == UpstreamProtocol::Root
+    }
+
+    pub(super) fn has_supplied_any(&self) -> bool {
+        self.state.has_supplied_signatures(self.id)
+    }
+
+    pub(super) fn needs_checking_disabled(&self) -> bool {
+        self.validator.as_ref().is_some_and(Validator::needs_checking_disabled)
+    }
+
+    /// Whether the upstream is in a private network or in one of this machine's, as far as its addresses are known.
+    pub(super) fn is_internal(&self) -> bool {
+        let is_internal = |address: IpAddr| self.state.is_internal(address);
+        match &self.transport {
+            UpstreamTransport::Root(_) => false,
+            UpstreamTransport::Named(named) => {
+                let host = self.address.host.as_ref().and_then(|host| host.parse::<Name>().ok());
+                host.is_some_and(|host| is_private_use(host.as_wire())) || named.has_address(is_internal)
+            }
+            _ => is_internal(self.address.socket.ip()),
+        }
+    }
+
+    /// Draws conclusions from the response to a query for a name in wire form, if the upstream has never supplied signatures.
+    pub(super) async fn observe(self: &Arc<Self>, name: &[u8], response: &Message<Bytes>) {
+        let rcode = response.header().rcode();
+        if self.has_supplied_any() || !is_answer(rcode) && rcode != Rcode::SERVFAIL {
+            return;
+        }
+        // A server can sign its own zones, and still get all others without signatures.
+        if is_signed(response) && !self.state.is_exempt(name) {
+            if self.probe().await != Probed::Unsigned {
+                self.note_signatures();
+            }
+        // A resolver that knows DNSSEC copies the DO bit (RFC 3225 §3).
+        } else if response.opt().is_some_and(|opt| opt.dnssec_ok()) {
+            let is_due = |probed, age| probed == Probed::Undecided && age >= LONG_PAUSE || probed == Probed::Signed;
+            let (began, result) = self.probe_if(is_due);
+            if began.elapsed() < PROBE_WAIT {
+                let _ = timeout_at(began + PROBE_WAIT, result_of(result)).await;
+            }
+        }
+    }
+
+    /// Validates a response. `None` if there is no validator. `is_required` if the settings permit no downgrade.
+    pub(super) async fn check(self: &Arc<Self>, response: &Message<Bytes>, is_required: bool) -> Option<Validity> {
+        let is_exempt = |name: &Name| self.state.is_exempt(name.as_wire());
+        let validity = self.validator.as_ref()?.check(response, &is_exempt).await;
+        match validity {
+            _ if self.is_root() => {}
+            Validity::Secure(..) => self.note_signatures(),
+            Validity::Insecure(..) => {}
+            // The signatures of single names are missing after an attack, or in a broken zone.
+            _ if is_signed(response) || self.probe().await != Probed::Unsigned => {}
+            _ => return Some(Validity::Stripped(self.note_stripping(is_required))),
+        }
+        Some(validity)
+    }
+
+    /// Probes the upstream, and records the result.
+    pub(super) async fn examine(self: &Arc<Self>, is_required: bool) {
+        match result_of(self.probe_if(|_, _| true).1).await {
+            Probed::Unsigned if is_required || self.has_supplied_any() => drop(self.note_stripping(is_required)),
+            Probed::Unsigned => self.note_unvalidated(),
+            Probed::Signed | Probed::Undecided => {}
+        }
+    }
+
+    fn note_signatures(&self) {
+        self.state.learn(self.id);
+        self.missing.lock().take_if(|missing| *missing != MissingSignatures::Unvalidated);
+    }
+
+    /// Records that the cache can have unvalidated answers of the upstream.
+    pub(super) fn note_unvalidated(&self) {
+        *self.missing.lock() = Some(MissingSignatures::Unvalidated);
+    }
+
+    pub(in crate::resolver) fn is_used_unvalidated(&self) -> bool {
+        *self.missing.lock() == Some(MissingSignatures::Unvalidated)
+    }
+
+    /// Returns the reason for clients. They need not know the upstream's address.
+    fn note_stripping(&self, is_required: bool) -> Reason {
+        let (missing, text) = if is_required {
+            let text = "the upstream resolver supplies no DNSSEC signatures, and the settings require validation";
+            (MissingSignatures::Required, text.to_owned())
+        } else {
+            let text = "the upstream resolver has stopped supplying DNSSEC signatures";
+            (MissingSignatures::Stopped, format!("{text}; `{ACCEPT_COMMAND}` uses it without validation"))
+        };
+        *self.missing.lock() = Some(missing);
+        Reason::new(ExtendedErrorCode::RRSIGS_MISSING, text)
+    }
+
+    /// Follows a change of the verdict. Returns whether cached answers are from before it.
+    pub(in crate::resolver) fn follow_verdict(&self) -> bool {
+        let mut missing = self.missing.lock();
+        *missing = match (*missing, self.has_supplied_any()) {
+            (Some(MissingSignatures::Unvalidated), true) => None,
+            (Some(MissingSignatures::Stopped), false) => Some(MissingSignatures::Unvalidated),
+            _ => return false,
+        };
+        true
+    }
+
+    /// The upstream, if it supplies no signatures.
+    pub(in crate::resolver) fn unsigned(&self) -> Option<UnsignedUpstream> {
+        let missing = (*self.missing.lock())?;
+        let is_outdated = missing == MissingSignatures::Unvalidated && self.has_supplied_any();
+        let address = without_secrets(&self.address.to_string());
+        (!is_outdated).then_some(UnsignedUpstream { id: self.id, address, missing })
+    }
+
+    /// The result of a recent probe, or of a new one.
+    async fn probe(self: &Arc<Self>) -> Probed {
+        result_of(self.probe_if(|_, age| age >= SHORT_PAUSE).1).await
+    }
+
+    /// The last probe. A new one starts if there is none, or if the result and the age of the last one make it due.
+    fn probe_if(self: &Arc<Self>, is_due: impl Fn(Probed, Duration) -> bool) -> Probe {
+        let mut last = self.last_probe.lock();
+        last.take_if(|(began, result)| result.borrow().is_some_and(|probed| is_due(probed, began.elapsed())));
+        let start = || {
+            let (upstream, (sender, result)) = (Arc::clone(self), watch::channel(None));
+            self.runtime.spawn(async move { sender.send_replace(Some(upstream.send_probe().await)) });
+            (Instant::now(), result)
+        };
+        last.get_or_insert_with(start).clone()
+    }
+
+    async fn send_probe(&self) -> Probed {
+        let query = UpstreamQuery { checking_disabled: true, ..UpstreamQuery::new(&[0], RecordType::SOA) };
+        match timeout(PROBE_TIME, self.transport.ask(&query)).await {
+            Ok(Ok(response)) if is_signed(&response) => {
+                self.note_signatures();
+                Probed::Signed
+            }
+            Ok(Ok(response)) if response.header().rcode() != Rcode::SERVFAIL => Probed::Unsigned,
+            _ => Probed::Undecided,
+        }
+    }
+}
+
+async fn result_of(mut result: watch::Receiver<Option<Probed>>) -> Probed {
+    result.wait_for(Option::is_some).await.ok().and_then(|probed| *probed).unwrap_or(Probed::Undecided)
+}
+
+/// Whether a response has signatures. Those that the query asks for by type pass servers without DNSSEC too.
+pub(super) fn is_signed(response: &Message<Bytes>) -> bool {
+    let message = response.for_slice();
+    let is_asked = message.sole_question().is_ok_and(|it| matches!(it.qtype(), Rtype::RRSIG | Rtype::ANY));
+    !is_asked && has_type(message.answer(), Rtype::RRSIG) || has_type(message.authority(), Rtype::RRSIG)
+}

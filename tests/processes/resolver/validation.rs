@@ -1,0 +1,278 @@
+//! Which upstreams and names are validated: the default `auto`, exemptions, negative trust anchors and upgrades.
+
+use std::fs;
+use std::process::Stdio;
+
+use crate::faults::upgrades::{PREVIOUS, release};
+use crate::support::harness::*;
+use crate::support::internet::{Internet, UNBOUND};
+
+/// Upstreams of `relay.py`. The routers know internal names, and strip signatures while the file `strip` exists.
+const ROUTER: &str = "127.54.0.16";
+const PUBLIC_ROUTER: &str = "198.18.80.1";
+const NO_DNSSEC: &str = "127.54.0.11";
+const LIAR: &str = "127.54.0.10";
+/// The addresses of nodes.
+const FIRST: &str = "127.0.0.1";
+const SECOND: &str = "127.0.0.2";
+/// A name whose zone has expired signatures.
+const EXPIRED: &str = "www.expired.alfa";
+/// A name of the routers that its signed public zone denies.
+const INTERNAL: &str = "intranet.good.alfa";
+
+fn with_routers(name: &str) -> Internet {
+    let mut internet = Internet::start(name);
+    let relay = internet.exec("python3", &["relay.py", UNBOUND]).stdout(Stdio::null()).spawn().expect("it runs");
+    internet.servers.push(relay);
+    until("the relay", || internet.dig(PUBLIC_ROUTER, &["+short", "www.good.alfa"]).contains("192.0.2.1"));
+    internet
+}
+
+fn strip_signatures(internet: &Internet, strips: bool) {
+    let file = internet.path("internet/strip");
+    if strips { fs::write(file, "") } else { fs::remove_file(file) }.expect("it is ours");
+}
+
+/// `secure`, `insecure`, or the response code of a failure.
+fn verdict(internet: &Internet, node: &str, name: &str) -> String {
+    let answer = internet.dig(node, &[name]);
+    let rcode = answer.split_once("status: ").and_then(|(_, rest)| rest.split_once(',')).expect(&answer).0;
+    match rcode {
+        "NOERROR" if answer.contains(" ad;") => "secure",
+        "NOERROR" => "insecure",
+        rcode => rcode,
+    }
+    .to_owned()
+}
+
+/// The output of a command in one line.
+fn output(node: &Node, line: &str) -> String {
+    let output = node.ctl(&Vec::from_iter(line.split(' ')));
+    assert!(output.status.success(), "{line}: {}", said(&output));
+    Vec::from_iter(said(&output).split_whitespace()).join(" ")
+}
+
+/// The first command that a text offers, without the program's name.
+fn offered(text: &str) -> String {
+    text.split_once("`grapevine ").and_then(|(_, rest)| rest.split_once('`')).expect(text).0.to_owned()
+}
+
+fn pair(internet: &Internet, upstream: &str) -> [Node; 2] {
+    let first = internet.node(FIRST, &["--upstream", upstream]);
+    let second = internet.node(SECOND, &["--upstream", upstream, "--join", &first.gossip.to_string()]);
+    until("the cluster level", || first.sees_alive(2) && first.status()["level"] == grapevine::membership::LEVEL);
+    [first, second]
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn a_forwarder_is_validated_from_the_first_query_except_for_private_names() {
+    let internet = with_routers("default");
+    let node = internet.node(FIRST, &["--upstream", ROUTER]);
+    assert_eq!(verdict(&internet, FIRST, EXPIRED), "SERVFAIL");
+    for (name, expected) in [
+        ("www.good.alfa", "secure"),
+        (INTERNAL, "SERVFAIL"),
+        ("nas.lan", "insecure"),
+        ("nas.fritz.box", "insecure"),
+        ("nas.internal", "insecure"),
+        ("nas", "insecure"),
+    ] {
+        assert_eq!(verdict(&internet, FIRST, name), expected, "{name}");
+    }
+    assert!(!output(&node, "status").contains("DNSSEC"));
+    output(&node, "settings set resolver.validate false");
+    assert_eq!(verdict(&internet, FIRST, INTERNAL), "insecure");
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn an_upstream_without_signatures_is_used_with_a_remark_unless_validation_is_required() {
+    let internet = with_routers("unsigned");
+    let node = internet.node(FIRST, &[]);
+    let remark = format!("{NO_DNSSEC}:53 supplies no DNSSEC signatures, so its answers are not validated");
+    assert!(output(&node, &format!("settings set resolver.upstreams {NO_DNSSEC}")).contains(&remark));
+    assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "insecure");
+    assert!(output(&node, "status --check").contains(&remark));
+
+    assert!(output(&node, "settings set resolver.validate true").contains("its answers fail"));
+    assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "SERVFAIL");
+    assert!(!node.ctl(&["upstream", "accept-unsigned"]).status.success());
+    assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "SERVFAIL");
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn an_upstream_that_starts_stripping_fails_on_all_nodes_until_it_is_accepted() {
+    let internet = with_routers("stripping");
+    let [mut first, mut second] = pair(&internet, ROUTER);
+    let catalog = |node: &Node| output(node, "zone show catalog.grapevine.invalid");
+    let before = catalog(&first);
+    assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "secure");
+    assert!(output(&first, "upstream accept-unsigned").contains("nothing was changed"));
+    until("the stored verdict", || catalog(&first) != before && catalog(&first) == catalog(&second));
+    [&mut first, &mut second].into_iter().for_each(Node::terminate);
+    strip_signatures(&internet, true);
+    [&mut first, &mut second].into_iter().for_each(Node::start);
+    until("the cluster", || first.sees_alive(2) && second.sees_alive(2));
+
+    for node in [FIRST, SECOND] {
+        assert_eq!(verdict(&internet, node, "www.good.alfa"), "SERVFAIL", "{node}");
+    }
+    let command = offered(&internet.dig(SECOND, &["www.good.alfa"]));
+    until("the warning", || output(&first, "status").contains(&command));
+    assert!(!output(&first, "explain www.good.alfa").contains("nta add"));
+    assert!(output(&second, &command).contains(ROUTER));
+    assert_eq!(verdict(&internet, SECOND, "www.good.alfa"), "insecure");
+    until("the other node", || verdict(&internet, FIRST, "www.good.alfa") == "insecure");
+    assert_eq!(verdict(&internet, FIRST, INTERNAL), "insecure");
+    until("the end of the warning", || !output(&first, "status").contains(&command));
+
+    // Signatures end the acceptance, also for cached answers.
+    strip_signatures(&internet, false);
+    let mut numbers = 0..;
+    let mut new_name = || format!("n{}.good.alfa", numbers.next().expect("it is endless"));
+    until("validation", || internet.dig(FIRST, &[&new_name()]).contains(" ad;"));
+    until("the flush", || [FIRST, SECOND].iter().all(|node| verdict(&internet, node, INTERNAL) == "SERVFAIL"));
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn a_bogus_answer_is_not_retried_at_an_unvalidated_upstream() {
+    let internet = with_routers("retried");
+    let node = internet.node(FIRST, &[]);
+    output(&node, "settings set resolver.order given");
+    for (upstreams, fallback) in [(format!("{LIAR} {NO_DNSSEC}"), "[]"), (LIAR.to_owned(), NO_DNSSEC)] {
+        output(&node, &format!("settings set resolver.upstreams {upstreams}"));
+        output(&node, &format!("settings set resolver.fallback {fallback}"));
+        // So many that the first upstream counts as failing.
+        for number in 0..10 {
+            assert_eq!(verdict(&internet, FIRST, &format!("n{number}.good.alfa")), "SERVFAIL", "{upstreams}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn invalid_signatures_never_end_validation() {
+    let internet = with_routers("invalid");
+    // The public root's keys do not fit this root.
+    let config = internet.path("empty.toml");
+    fs::write(&config, "").expect("it is ours");
+    let node = internet.node(FIRST, &["--upstream", ROUTER, "--config", text(&config)]);
+    assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "SERVFAIL");
+    assert!(output(&node, "upstream accept-unsigned").contains("nothing was changed"));
+    assert_eq!(verdict(&internet, FIRST, "www.plain.alfa"), "SERVFAIL");
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn only_a_route_to_a_public_address_is_validated() {
+    let internet = with_routers("routes");
+    let node = internet.node(FIRST, &["--upstream", UNBOUND]);
+    for (upstream, expected) in [(ROUTER, "insecure"), (PUBLIC_ROUTER, "SERVFAIL")] {
+        output(&node, &format!("settings set resolver.routes good.alfa={upstream}"));
+        assert_eq!(verdict(&internet, FIRST, INTERNAL), expected, "{upstream}");
+    }
+    assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "secure");
+
+    for line in [
+        "link add lan type veth peer name other",
+        "address add 198.18.80.1/24 dev lan",
+        "link set other up",
+        "link set lan up",
+    ] {
+        assert!(internet.exec("ip", &Vec::from_iter(line.split(' '))).status().expect("ip runs").success(), "{line}");
+    }
+    until("the exemption of the node's own network", || verdict(&internet, FIRST, INTERNAL) == "insecure");
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn a_negative_trust_anchor_applies_to_cached_answers_on_all_nodes_until_it_ends() {
+    let internet = with_routers("anchors");
+    let [first, second] = pair(&internet, ROUTER);
+    let have = |expected: &str| [FIRST, SECOND].iter().all(|node| verdict(&internet, node, EXPIRED) == expected);
+    assert!(have("SERVFAIL"));
+    let command = offered(&output(&first, &format!("explain {EXPIRED}")));
+    output(&first, &command);
+    assert_eq!(verdict(&internet, FIRST, EXPIRED), "insecure");
+    until("the anchor", || have("insecure"));
+    assert_eq!(verdict(&internet, FIRST, "www.bogus.alfa"), "SERVFAIL");
+    assert!(output(&second, "nta list").contains(EXPIRED));
+    output(&second, &format!("nta remove {EXPIRED}"));
+    until("the removal", || have("SERVFAIL"));
+
+    output(&first, "nta add expired.alfa");
+    until("the anchor of the domain", || have("insecure"));
+    output(&first, "nta add expired.alfa --for 1s");
+    until("the expiry", || have("SERVFAIL"));
+    assert!(output(&first, "nta list").contains("there are no"));
+    for wrong in ["add .", "add *.alfa", "add alfa --for 8d", "add alfa --for 0s", "add alfa --for soon", "remove alfa"]
+    {
+        assert!(!first.ctl(&Vec::from_iter(["nta"].into_iter().chain(wrong.split(' ')))).status.success(), "{wrong}");
+    }
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn a_negative_trust_anchor_applies_to_full_recursion() {
+    let internet = Internet::start("rootanchor");
+    let node = internet.node(FIRST, &["--upstream", "root", "--config", &internet.validating()]);
+    assert_eq!(verdict(&internet, FIRST, EXPIRED), "SERVFAIL");
+    output(&node, "nta add expired.alfa");
+    assert_eq!(verdict(&internet, FIRST, EXPIRED), "insecure");
+    output(&node, "nta remove expired.alfa");
+    assert_eq!(verdict(&internet, FIRST, EXPIRED), "SERVFAIL");
+}
+
+/// A node that the previous release has given these settings, after its upgrade.
+fn upgraded(internet: &Internet, settings: &[String]) -> Node {
+    let mut node = internet.node(FIRST, &[]);
+    node.terminate();
+    fs::remove_dir_all(&node.data).expect("it is ours");
+    *node.wrapper.last_mut().expect("the program") = release(PREVIOUS);
+    node.start();
+    settings.iter().for_each(|setting| drop(output(&node, &format!("settings set {setting}"))));
+    node.terminate();
+    *node.wrapper.last_mut().expect("the program") = PROGRAM.to_owned();
+    node.start();
+    node
+}
+
+#[test]
+#[ignore = "needs root, needs history: runs the previous release in a network namespace"]
+fn an_upgraded_cluster_with_a_private_forwarder_validates_only_after_a_command() {
+    let internet = with_routers("inherited");
+    let mut node = upgraded(&internet, &[format!("resolver.upstreams {ROUTER}")]);
+    for _ in 0..2 {
+        assert_eq!(verdict(&internet, FIRST, INTERNAL), "insecure");
+        // Signatures in an answer change nothing.
+        assert!(internet.dig(FIRST, &["+dnssec", "www.good.alfa"]).contains("RRSIG"));
+        assert_eq!(verdict(&internet, FIRST, "nas.good.alfa"), "insecure");
+        until("the stored exemption", || !output(&node, "status --check").contains("all members are upgraded"));
+        node.terminate();
+        node.start();
+    }
+    output(&node, &offered(&output(&node, "status")));
+    assert_eq!(verdict(&internet, FIRST, INTERNAL), "SERVFAIL");
+    assert!(!output(&node, "status").contains("DNSSEC"));
+}
+
+#[test]
+#[ignore = "needs root, needs history: runs the previous release in a network namespace"]
+fn an_upgrade_validates_a_public_forwarder_and_keeps_the_existing_routes_exempt() {
+    let internet = with_routers("existing");
+    let settings =
+        [format!("resolver.upstreams {PUBLIC_ROUTER}"), format!("resolver.routes good.alfa={PUBLIC_ROUTER}")];
+    let mut node = upgraded(&internet, &settings);
+    assert_eq!(verdict(&internet, FIRST, INTERNAL), "insecure");
+    assert_eq!(verdict(&internet, FIRST, EXPIRED), "SERVFAIL");
+    output(&node, &format!("settings add resolver.routes good.bravo={PUBLIC_ROUTER}"));
+    output(&node, &format!("settings set resolver.upstreams {ROUTER}"));
+    node.terminate();
+    node.start();
+    for (name, expected) in [(INTERNAL, "insecure"), ("www.good.bravo", "secure"), (EXPIRED, "SERVFAIL")] {
+        assert_eq!(verdict(&internet, FIRST, name), expected, "{name}");
+    }
+}
