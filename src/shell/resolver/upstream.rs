@@ -253,7 +253,7 @@ impl Upstream {
         Ok(message)
     }
 
-    /// Whether its answers are validated.
+    /// Whether the upstream's answers are validated.
     pub(super) fn validates(&self) -> bool {
         self.scope.validates(&self.signatures)
     }

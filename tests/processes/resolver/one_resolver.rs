@@ -39,6 +39,14 @@ impl ResolvingCluster {
             nodes.push(internet.node(&format!("127.0.3.{number}"), &flags));
         }
         until("the cluster", || nodes.iter().all(|node| node.sees_alive(NODES)));
+        // Each node fetches the keys for validation once, with the first name that it owns.
+        let mut names = (0..).map(|number| format!("h{number}.plain.bravo"));
+        for node in &nodes {
+            until("a query to the upstream", || {
+                internet.dig(&node.dns.ip().to_string(), &[&names.next().expect("it is endless")]);
+                node.metric("upstream_queries") > 0
+            });
+        }
         ResolvingCluster { internet, nodes }
     }
 

@@ -192,6 +192,8 @@ fn a_cluster_asks_the_upstreams_once_for_all_its_nodes() {
         nodes.push(internet.node(&format!("127.0.2.{number}"), &["--upstream", UNBOUND, "--join", &seed]));
     }
     until("the cluster", || nodes.iter().all(|node| node.sees_alive(5)));
+    // With `auto`, the verdict about the upstream would flush the first answers.
+    nodes[0].told(&["settings", "set", "resolver.validate", "true"]);
     let names: Vec<String> = (0..NAMES).map(|number| format!("h{number}.plain.bravo")).collect();
     let ask_all = || {
         for node in &nodes {
