@@ -26,9 +26,7 @@ pub(super) fn difference(old: &Zone, new: &Zone, is_secondary: bool) -> Vec<Reco
 /// Whether transfers contain a name. A merge or a view can leave one below a DNAME, which makes secondaries refuse the zone
 /// (RFC 6672 §2.4). A secondary zone is passed on unchanged (RFC 5936 §3.5).
 pub(super) fn is_transferred(zone: &Zone, node: NameEntry<'_>, is_secondary: bool) -> bool {
-    let mut above = successors(wire_parent(node.owner()), |name| wire_parent(name)).map_while(|name| zone.get(name));
-    let is_exempt = is_secondary || !zone.has_cuts() || node.get(RecordType::NSEC3).is_some();
-    is_exempt || above.all(|it| it.get(RecordType::DNAME).is_none())
+    is_secondary || zone.dname_above(node.owner()).is_none() || node.get(RecordType::NSEC3).is_some()
 }
 
 /// The names with the same records in both versions that have other signatures, or have got or lost a DNAME above them.
@@ -36,7 +34,8 @@ fn affected<'z>(old: &'z Zone, new: &'z Zone) -> impl Iterator<Item = (Option<Na
     let signers = old.signer().zip(new.signer());
     let redirects_names = |node: NameEntry<'_>| node.has_children() && node.get(RecordType::DNAME).is_some();
     // Names below a delegation have no signatures, and get them when it ends.
-    let moved = old.differing(new).filter(|(before, after)| {
+    let differing = (old.has_cuts() || new.has_cuts()).then(|| old.differing(new)).into_iter().flatten();
+    let moved = differing.filter(|(before, after)| {
         signers.is_some() && moves_cut(old, *before, new, *after)
             || before.is_some_and(redirects_names) != after.is_some_and(redirects_names)
     });

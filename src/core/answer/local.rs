@@ -15,8 +15,13 @@ use crate::zone::{Name, NameEntry, RecordType, Zone, ZoneSet, wire_parent};
 
 /// The policy zone that earlier releases imported local names into, in wire form.
 const IMPORTED: &[u8] = b"\x08imported\0";
-/// The SOA rdata of negative answers, without its last field (RFC 6303 §3).
-const SOA_START: &[u8] = b"\x09localhost\0\x06nobody\x07invalid\0\0\0\0\x01\0\0\x0e\x10\0\0\x04\xb0\0\x09\x3a\x80";
+/// The SOA rdata of negative answers, without its first and its last field (RFC 6303 §3).
+const SOA_MIDDLE: &[u8] = b"\x06nobody\x07invalid\0\0\0\0\x01\0\0\x0e\x10\0\0\x04\xb0\0\x09\x3a\x80";
+
+/// The SOA rdata of a negative answer that comes from no zone. `mname` is in wire form.
+pub fn denial_soa(mname: &[u8], ttl: u32) -> SmallVec<u8, 64> {
+    mname.iter().chain(SOA_MIDDLE).copied().chain(ttl.to_be_bytes()).collect()
+}
 
 /// The name whose zone has the records of a type: a DS record is in the zone above its owner (RFC 4035 §3.1.4.1).
 pub fn holder_of(name: &[u8], rtype: RecordType) -> &[u8] {
@@ -196,7 +201,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     /// Writes the SOA of a negative answer that comes from no zone. `apex` is where its domain begins in the name, if it has
     /// one. Otherwise the owner is as close as possible: resolvers reject one that is not between the name and their forward zone.
     pub(super) fn deny_without_zone(&mut self, name: &NameBuf<'q>, apex: Option<usize>, ttl: u32) -> Result<(), Full> {
-        let soa: SmallVec<u8, 64> = SOA_START.iter().copied().chain(ttl.to_be_bytes()).collect();
+        let soa = denial_soa(b"\x09localhost\0", ttl);
         let owner = apex.map_or_else(|| holder_of(name.lower(), self.rtype), |apex| &name.lower()[apex..]);
         self.message.push_records(Section::Authority, owner.into(), [(RecordType::SOA, ttl, &soa[..])])
     }

@@ -58,7 +58,7 @@ pub use dispatch::answer;
 pub use edns::{padding, size_limit};
 pub use follow::{Onward, OwnPart, TargetAnswer, follow};
 pub use interface::{Context, FindsDevices, Limited, NotYetKnown, Resolves, Server, TransferAcl, Transport};
-pub use local::{device_name_obstacle, holder_of, local_match};
+pub use local::{denial_soa, device_name_obstacle, holder_of, local_match};
 pub use named_client::{address_of, clients_named};
 pub use outcome::{Deferred, Outcome};
 pub use policies::{BlockedReply, Policies};

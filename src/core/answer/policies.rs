@@ -147,13 +147,15 @@ impl Policies {
         device: Option<&'a ClientDevice>,
         now_s: u64,
         is_target: bool,
+        rtype: RecordType,
     ) -> ClientZones<'a> {
         let rules = state.clients().of(client, device);
         let configured = if rules.is_exempt { &[][..] } else { &self.configured[..] };
         let has_hours = state.clients().has_hours || state.policy_parts().len() > 1;
         let now = if has_hours { Some(self.time_zone.minute_at(now_s)) } else { None };
         let is_paused = now_s < rules.paused_until_s;
-        ClientZones { state, configured, rules, client, device, now, is_paused, is_target, is_for_keys: false }
+        let is_for_keys = matches!(rtype, RecordType::DS | RecordType::DNSKEY);
+        ClientZones { state, configured, rules, client, device, now, is_paused, is_target, is_for_keys }
     }
 
     /// The seconds until these hours begin.
@@ -230,7 +232,8 @@ mod tests {
         let shown = |records: &str, client: &str, now_s| {
             let zones = zones([content("rpz.", records)]);
             let policies = Policies::new(vec!["rpz.".parse().expect("a name")]);
-            let zones = policies.of(zones.state(), client.parse().expect("an address"), None, now_s, false);
+            let zones =
+                policies.of(zones.state(), client.parse().expect("an address"), None, now_s, false, RecordType::A);
             if zones.is_paused {
                 return "paused".to_owned();
             }

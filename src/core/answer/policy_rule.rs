@@ -7,7 +7,7 @@ use super::policy::{Decision, MatchedRule, NamedRule, PolicyAction, find, rules_
 use crate::blocking::{Hours, PolicyZone};
 use crate::cluster_state::ClusterSnapshot;
 use crate::devices::ClientDevice;
-use crate::zone::{Name, PackedRule};
+use crate::zone::{Name, PackedRule, RecordType};
 
 /// A rule of a policy zone.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -67,7 +67,7 @@ impl Policies {
         device: Option<&ClientDevice>,
         now_s: u64,
     ) -> Option<PolicyRule> {
-        let policies = self.of(zones.state(), client, device, now_s, is_target);
+        let policies = self.of(zones.state(), client, device, now_s, is_target, RecordType::A);
         find(zones, policies, name.as_wire()).map(|decision| decision.describe(name.as_wire()))
     }
 }

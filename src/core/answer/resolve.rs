@@ -321,8 +321,8 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         self.message.set_tailored();
         let (client, device) = (client.address, client.device.as_deref());
         let (policies, is_question) = (&context.server.policies, self.stage == Stage::Question);
-        let mut of_client = policies.of(self.state, client, device, now_s, !is_question || name.written() != qname);
-        of_client.is_for_keys = matches!(self.rtype, RecordType::DS | RecordType::DNSKEY);
+        let is_target = !is_question || name.written() != qname;
+        let of_client = policies.of(self.state, client, device, now_s, is_target, self.rtype);
         let found = policy::find(self.zones, of_client, name.lower());
         if let Some(trace) = context.trace {
             let rule = found.map(|it| StepSource::Rule(it.describe(name.lower())));

@@ -305,15 +305,10 @@ impl Checks<'_> {
 
     /// Nothing exists below a DNAME (RFC 6672 §2.4) but hashed names, which are no names of the zone (RFC 5155 §7.2.8).
     fn below_dname(&mut self, node: NameEntry<'_>) {
-        let zone = self.zone;
-        if !zone.has_cuts() {
-            return;
-        }
-        let has_dname = |name: &Name| zone.rrset(name, RecordType::DNAME).is_some();
+        let Some(dname) = self.zone.dname_above(node.owner()).map(NameEntry::name) else { return };
         let hashed = node.get(RecordType::NSEC3).is_some();
         let of_hash = |rtype| hashed && matches!(rtype, RecordType::NSEC3 | RecordType::RRSIG);
         let owner = node.name();
-        let Some(dname) = std::iter::successors(owner.parent(), Name::parent).find(has_dname) else { return };
         for rrset in node.rrsets().filter(|rrset| !of_hash(rrset.rtype)) {
             let message = coexistence::below_dname(&owner, &dname);
             self.find(owner.clone(), rrset.rtype, None, Level::Error, message);
@@ -595,13 +590,12 @@ impl Checks<'_> {
         if has(target, RecordType::CNAME) {
             return TargetStatus::Cname;
         }
-        // The wildcard of the nearest name that exists may provide the address (RFC 4592 §3.3.1).
-        let above = std::iter::successors(target.parent(), Name::parent).take_while(in_zone);
-        if above.clone().any(|name| has(&name, RecordType::DNAME)) {
+        if self.zone.dname_above(target.as_wire()).is_some() {
             return TargetStatus::BelowDname;
         }
-        match above.clone().find(|name| self.zone.get(name.as_wire()).is_some()).and_then(|name| name.child(b"*").ok())
-        {
+        // The wildcard of the nearest name that exists may provide the address (RFC 4592 §3.3.1).
+        let mut above = std::iter::successors(target.parent(), Name::parent).take_while(in_zone);
+        match above.find(|name| self.zone.get(name.as_wire()).is_some()).and_then(|name| name.child(b"*").ok()) {
             Some(star) if addresses(&star) => TargetStatus::OfWildcard,
             Some(star) if has(&star, RecordType::CNAME) => TargetStatus::Cname,
             _ => TargetStatus::NoAddress,

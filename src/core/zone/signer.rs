@@ -36,6 +36,12 @@ impl Zone {
         entry.get(RecordType::NS).is_some() && entry.owner() != self.origin().as_wire()
     }
 
+    /// The nearest name with a DNAME above a name in wire form.
+    pub fn dname_above(&self, name: &[u8]) -> Option<NameEntry<'_>> {
+        let above = successors(wire_parent(name).filter(|_| self.has_cuts()), |name| wire_parent(name));
+        above.filter_map(|it| self.get(it)).find(|it| it.get(RecordType::DNAME).is_some())
+    }
+
     /// Whether a name is at or below a zone cut.
     pub fn is_delegated(&self, name: &Name) -> bool {
         successors(Some(name.as_wire()), |name| wire_parent(name))

@@ -102,6 +102,11 @@ fn patched(
     }
 }
 
+/// The error that the parser finds in the text of a zone, after a merge has left records that no file may have.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(super) struct InvalidZone(String);
+
 /// The text of a new file.
 pub(super) fn fresh(path: &Path, target: &Zone, marker: Marker) -> io::Result<Composed> {
     let texts = Texts::from([(path.to_string_lossy().into_owned(), render(target, Some(marker)).into())]);
@@ -129,7 +134,7 @@ fn proved(path: &Path, target: &Zone, marker: Marker, texts: Texts, earlier: Opt
         .map_err(|_| unproved())?;
     let file = reading.parsed.as_ref().map_err(|found| {
         let error = found.iter().find(|it| it.level == Level::Error);
-        error.map_or_else(unproved, |it| io::Error::new(io::ErrorKind::InvalidData, it.message.clone()))
+        error.map_or_else(unproved, |it| io::Error::other(InvalidZone(it.message.clone())))
     })?;
     // The serial in an included file is not written.
     let is_same = file.zone() == target || reading.sources.len() > 1 && file.zone().has_same_content(target);

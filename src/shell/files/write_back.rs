@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::atomic_write;
-use super::compose::{adopted, fresh};
+use super::compose::{InvalidZone, adopted, fresh};
 use super::delays::QUIET;
 use super::directory::ZoneFiles;
 use super::open_writer::is_open;
@@ -167,7 +167,7 @@ impl FileWork {
             Err(error) => {
                 let obstacle = match error.kind() {
                     io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => WriteObstacle::DiskFull,
-                    io::ErrorKind::InvalidData => WriteObstacle::InvalidZone,
+                    _ if error.get_ref().is_some_and(|cause| cause.is::<InvalidZone>()) => WriteObstacle::InvalidZone,
                     _ => WriteObstacle::Access,
                 };
                 Some(FileEvent::Unwritable(obstacle, error.to_string()))

@@ -6,11 +6,12 @@ use std::sync::LazyLock;
 
 use domain::base::iana::{Class, Rcode, Rtype};
 use domain::base::message_builder::AnswerBuilder;
-use domain::base::{Message, Name, Serial, Ttl};
-use domain::rdata::{A, Aaaa, Ptr, Soa};
+use domain::base::{Message, Name, Ttl, UnknownRecordData};
+use domain::rdata::{A, Aaaa, Ptr};
 use hashbrown::HashSet;
 
 use super::message_records::answer_to;
+use crate::answer::denial_soa;
 use crate::net::{reverse_name, reverse_zones};
 use crate::zone::{Name as ZoneName, wire_parent};
 
@@ -28,9 +29,6 @@ const RESOLVER: &[u8] = b"\x08resolver\x04arpa\0";
 
 /// How long local answers are valid (RFC 6303 §3).
 pub(super) const TTL: Ttl = Ttl::from_secs(10_800);
-
-/// The contact in SOA records, in wire form: there is nobody to write to.
-const CONTACT: &[u8] = b"\x06nobody\x07invalid\0";
 
 /// The domains in wire form.
 static DOMAINS: LazyLock<HashSet<Vec<u8>>> = LazyLock::new(|| {
@@ -91,11 +89,8 @@ pub(super) fn deny(
 ) -> Option<Message<Vec<u8>>> {
     answer.header_mut().set_rcode(rcode);
     let mut authority = answer.authority();
-    let apex = Name::from_octets(apex).ok()?;
-    let contact = Name::from_octets(CONTACT).ok()?;
-    let [refresh, retry, expire] = [3600, 1200, 604_800].map(Ttl::from_secs);
-    let soa = Soa::new(apex.clone(), contact, Serial(1), refresh, retry, expire, ttl);
-    authority.push((apex, Class::IN, ttl, soa)).ok()?;
+    let soa = UnknownRecordData::from_octets(Rtype::SOA, denial_soa(apex, ttl.as_secs())).ok()?;
+    authority.push((Name::from_octets(apex).ok()?, Class::IN, ttl, soa)).ok()?;
     Message::from_octets(authority.finish()).ok()
 }
 

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, Guard};
-use tokio::sync::watch;
+use tokio::sync::Notify;
 use tokio::time::{Instant, timeout_at};
 
 use super::ServeConfig;
@@ -59,8 +59,8 @@ pub(super) struct Responder {
     pub(super) queries: Option<Arc<QueryStore>>,
     /// The tap for answers that the UDP threads do not give.
     other_queries: Option<Arc<QueryTap>>,
-    /// Whether addresses without a reverse zone have reverse names.
-    pub(super) wants_reverse_names: watch::Sender<bool>,
+    /// Wakes the task that builds the reverse names, which the new settings may enable or disable.
+    pub(super) reconfigured: Notify,
 }
 
 /// The addresses of a query or a connection.
@@ -195,7 +195,7 @@ impl Responder {
     ) -> Responder {
         Responder {
             zones,
-            wants_reverse_names: watch::Sender::new(server.wants_reverse_names),
+            reconfigured: Notify::new(),
             policy: ArcSwap::from_pointee(AnswerPolicy::new(config, server, None)),
             clients: Clients::new(config.tcp.clone()),
             other_answers: metrics.answers.new_table(),
@@ -235,7 +235,7 @@ impl Responder {
             server.local.devices.clone_from(&before.server.local.devices);
             AnswerPolicy { server: Arc::new(server), ..policy.clone() }
         });
-        self.wants_reverse_names.send_replace(policy.server.wants_reverse_names);
+        self.reconfigured.notify_one();
     }
 
     /// The newest snapshot and the present secrets.

@@ -15,10 +15,9 @@ impl LiveSettings {
     /// configuration says so.
     pub async fn follow_reverse_names(self, mut published: watch::Receiver<Arc<ZoneSet>>, stop: CancellationToken) {
         let responder = self.responder;
-        let mut wanted = responder.wants_reverse_names.subscribe();
         let mut names: Option<ReverseNames> = None;
         loop {
-            let is_wanted = *wanted.borrow_and_update();
+            let is_wanted = responder.policy.load().server.wants_reverse_names;
             if is_wanted {
                 let zones = responder.zones.load().with_zones(published.borrow_and_update().clone());
                 let mut next = names.take().unwrap_or_default();
@@ -36,7 +35,7 @@ impl LiveSettings {
             }
             let changed = async {
                 tokio::select! {
-                    changed = wanted.changed() => changed,
+                    () = responder.reconfigured.notified() => Ok(()),
                     changed = published.changed(), if is_wanted => changed,
                 }
             };

@@ -150,9 +150,9 @@ pub(crate) struct Node {
     pub(crate) data: PathBuf,
     pub(crate) dns: SocketAddr,
     pub(crate) gossip: SocketAddr,
-    /// Whether it starts without `--gossip`.
+    /// Whether the node starts without `--gossip`.
     pub(crate) finds_address: bool,
-    /// Whether it starts without `--dns` and `--data`.
+    /// Whether the node starts without `--dns` and `--data`.
     pub(crate) is_placed_by_file: bool,
     pub(crate) key: Option<PathBuf>,
     /// Additional flags of `serve`.
