@@ -203,7 +203,7 @@ impl<'a> Setup<'a> {
                 }
             }
         }
-        let mut settings = "[dns]\nminimal-responses = true\n".to_owned();
+        let mut settings = "[dns]\nminimal-responses = true\nrrl.rate = 0\n".to_owned();
         if let Source::Upstream(upstream, _) | Source::Blocking(upstream, _) = self.source {
             let _ = writeln!(settings, "[resolver]\nupstreams = [\"{upstream}\"]");
         }

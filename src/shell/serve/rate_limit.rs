@@ -5,9 +5,8 @@
 //! varying names. Withheld responses are dropped, but one in `slip` is sent empty and truncated, so that an honest
 //! client repeats its query over TCP. A client with a valid cookie is not limited at all (`answer` does that).
 //!
-//! An amplification attack through this server queries for large responses, and mostly for the same ones. So those
-//! have a limit of their own, for each network and question, which is on by default. Beyond it, the client is told to
-//! use TCP. No resolver with a cache comes near this limit, and small responses do not count.
+//! An amplification attack through this server queries for large responses. So each network has a second account for
+//! those, whose limit is on by default. Beyond it, nothing is dropped: the client is told to use TCP.
 //!
 //! An account is one word: the time at which all responses so far would be due at the allowed rate (the virtual
 //! scheduling algorithm, GCRA, of ITU-T I.371). Up to a second's worth of responses can be sent at once. Withheld
@@ -34,6 +33,8 @@ const ACCOUNTS: usize = 8;
 const TIME_BITS: u32 = 48;
 const TIME_MASK: u64 = (1 << TIME_BITS) - 1;
 const SECOND_US: u64 = 1_000_000;
+/// A longer response is large. Before EDNS no client accepted more, and it is many times as long as its query.
+const LARGE: usize = 512;
 
 /// The limits on responses over UDP.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -41,7 +42,7 @@ pub struct RateLimit {
     /// Responses per second to one network, or 0 for no limit. A rate that is too low slows down large resolvers, which
     /// then use TCP.
     pub rate: u32,
-    /// Large responses per second to one network about one name and type, or 0 for no limit.
+    /// Large responses per second to one network, or 0 for no limit.
     pub large_rate: u32,
     /// One in this many withheld responses is sent truncated: 0 for none, 1 for all.
     pub slip: u32,
@@ -65,7 +66,7 @@ pub(super) struct RateLimiter {
     started: Instant,
     /// The microseconds for one response at the allowed rate, or 0 for no limit.
     cost_us: u64,
-    /// The same for a large response to one query.
+    /// The same for a large response.
     large_cost_us: u64,
     withheld: AtomicU64,
 }
@@ -107,16 +108,15 @@ impl RateLimiter {
         Some(if slips { Limited::Slip } else { Limited::Drop })
     }
 
-    /// Counts a large response to a client's network. Only the name and the type of the question matter. Returns
-    /// whether there were too many.
+    /// Counts a [large](is_large) response to a client's network. Returns whether there were too many.
     #[cold]
-    pub(super) fn charge_large(&self, client: IpAddr, question: &[u8], now_us: u64) -> bool {
+    pub(super) fn charge_large(&self, client: IpAddr, now_us: u64) -> bool {
         if self.large_cost_us == 0 || self.is_exempt(client) {
             return false;
         }
-        let mut key = question.to_ascii_lowercase();
-        key.extend_from_slice(&self.network(client.to_canonical()).to_be_bytes());
-        self.is_exceeded(self.hash.hash(&key), self.large_cost_us, now_us)
+        let hash = self.hash.hash(&self.network(client.to_canonical()).to_be_bytes());
+        // Other bits select another line and tag than those of the network's first account.
+        self.is_exceeded(!hash, self.large_cost_us, now_us)
     }
 
     fn is_exempt(&self, client: IpAddr) -> bool {
@@ -147,6 +147,13 @@ impl RateLimiter {
             IpAddr::V6(ip) => ip.to_bits() & keep(self.limit.ipv6_prefix.min(128).into()),
         }
     }
+}
+
+/// Whether a response counts as large. A signed denial always does: any random name yields one, with at least six times
+/// the bytes of its query. It is authoritative, and has no answer and at least the SOA, an NSEC record and their signatures.
+#[inline]
+pub(super) fn is_large(response: &[u8]) -> bool {
+    response.len() > LARGE || matches!(response, [_, _, flags, _, _, _, 0, 0, 0, 4..=u8::MAX, ..] if flags & 0x04 != 0)
 }
 
 /// The microseconds for one response at this rate, or 0 for no limit.
@@ -198,20 +205,12 @@ mod tests {
     }
 
     #[test]
-    fn large_responses_are_counted_by_network_and_question() {
-        let limiter = limiter(|limit| limit.rate = 0);
-        let passed = |client: &str, question: &[u8]| {
-            (0..20).filter(|_| !limiter.charge_large(client.parse().expect("an address"), question, 0)).count()
-        };
-        assert_eq!(passed("192.0.2.1", b"\x07example\0\0\x30"), 5);
-        assert_eq!(
-            passed("192.0.2.9", b"\x07ExAmPlE\0\0\x30"),
-            0,
-            "another client and case, the same network and name"
-        );
-        assert_eq!(passed("192.0.2.1", b"\x05other\0\0\x30"), 5);
-        assert_eq!(passed("192.0.3.1", b"\x07example\0\0\x30"), 5);
-        assert_eq!(limiter.charge("192.0.2.1".parse().expect("an address"), 0), None, "small ones do not count");
+    fn large_responses_are_counted_by_network_in_an_account_of_their_own() {
+        let limiter = limiter(|_| {});
+        let large =
+            |client: &str| (0..20).filter(|_| !limiter.charge_large(client.parse().expect("an address"), 0)).count();
+        assert_eq!(["192.0.2.1", "192.0.2.9", "192.0.3.1"].map(large), [5, 0, 5]);
+        assert_eq!(passed(&limiter, "192.0.2.1", 0, 20), 10);
     }
 
     #[test]

@@ -16,12 +16,11 @@ use tokio::time::{Instant, timeout_at};
 use super::ServeConfig;
 use super::clients::Clients;
 use super::cookies::{CookieRoots, Current};
-use super::frames::HEADER;
 use super::networks::Networks;
 use super::origin::AnswerOrigin;
 use super::outside::{OutsidePath, OwnSources, blocked_by};
-use super::query_log::{QueryLog, question, wire_question};
-use super::rate_limit::RateLimiter;
+use super::query_log::{QueryLog, question};
+use super::rate_limit::{RateLimiter, is_large};
 use super::refused_networks::{RefusedNetworks, is_refusal};
 use super::served_versions::ServedVersions;
 use super::updates::Updates;
@@ -41,9 +40,6 @@ use crate::zone::{Name, Zone};
 
 /// How long the names on a chain of aliases may take together. Clients repeat their queries before that.
 const OUTSIDE_TIME: Duration = Duration::from_secs(10);
-
-/// A longer response is large. Before EDNS no client accepted more, and it is many times as long as its query.
-const LARGE: usize = 512;
 
 /// Answers queries of every transport from the newest snapshot.
 #[derive(Debug)]
@@ -311,7 +307,7 @@ impl Responder {
         Some(response)
     }
 
-    /// Truncates a large UDP response if the client's network gets too many for its question. Returns whether it did.
+    /// Truncates a large UDP response if the client's network gets too many. Returns whether it did.
     #[inline]
     pub(super) fn slip_large(
         &self,
@@ -320,9 +316,8 @@ impl Responder {
         now_us: u64,
         response: &mut Vec<u8>,
     ) -> bool {
-        let Some(limiter) = now.policy.rate_limiter.as_ref().filter(|_| response.len() > LARGE) else { return false };
-        let question = wire_question(query).map_or(&[][..], |(name, _)| &query[HEADER..][..name.len() + 2]);
-        if !limiter.charge_large(client, question, now_us) {
+        let Some(limiter) = now.policy.rate_limiter.as_ref().filter(|_| is_large(response)) else { return false };
+        if !limiter.charge_large(client, now_us) {
             return false;
         }
         let (context, mut slip) =

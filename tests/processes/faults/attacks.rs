@@ -436,31 +436,36 @@ const QUERIES: u32 = 1000;
 fn large_answers_to_one_network_are_few_and_small_ones_are_not() {
     let scene = Scene::new();
     let mut node = scene.node("node");
-    let long: String = (0..5).map(|n| format!("big IN TXT \"{n}{}\"\n", "x".repeat(180))).collect();
-    node.save(ORIGIN, &format!("{ZONE}{long}"));
+    let long = |owner| String::from_iter((0..3).map(|n| format!("{owner} IN TXT \"{n}{}\"\n", "x".repeat(180))));
+    node.save(ORIGIN, &format!("{ZONE}{}{}", long("big"), long("*.wild")));
     node.start();
     until("the zone to be served", || !lookup(node.dns, "www.example.test.", RecordType::A).is_empty());
-    let flood = |name: &[u8], rtype: u8| {
-        let tail =
-            [&b"\x07example\x04test\x00\x00"[..], &[rtype], b"\x00\x01\x00\x00\x29\x04\xd0\x00\x00\x00\x00\x00\x00"]
-                .concat();
-        let query = [&b"\x12\x34\x00\x00\x00\x01\x00\x00\x00\x00\x00\x01"[..], name, &tail].concat();
-        let socket = UdpSocket::bind("127.0.0.1:0").expect("a free port");
+    node.told(&["dnssec", "sign", ORIGIN]);
+    until("the signatures", || dig(node.dns, &["+dnssec", "www.example.test"]).contains("RRSIG"));
+    // Each flood comes from another network. `#` in a name is the number of the query.
+    let flood = |network: u8, name: &str, rtype: u8| {
+        let socket = UdpSocket::bind((Ipv4Addr::new(127, 0, network, 1), 0)).expect("a free port");
         socket.connect(node.dns).expect("an address");
         socket.set_read_timeout(Some(DEADLINE)).expect("a time");
-        let (mut sent, mut received, mut truncated, mut buffer) = (0, 0, 0, [0; 2000]);
-        let began = Instant::now();
-        for _ in 0..QUERIES {
-            sent += socket.send(&query).expect("a datagram");
-            received += socket.recv(&mut buffer).expect("an answer");
-            truncated += u32::from(buffer[2] & 2 != 0);
+        let (mut whole, mut buffer, began) = (0, [0; 2000], Instant::now());
+        for number in 0..QUERIES {
+            let mut query = b"\x12\x34\x00\x00\x00\x01\x00\x00\x00\x00\x00\x01".to_vec();
+            for label in format!("{}.example.test.", name.replace('#', &number.to_string())).split('.') {
+                query.push(label.len() as u8);
+                query.extend(label.bytes());
+            }
+            query.extend([0, rtype, 0, 1]);
+            query.extend(b"\x00\x00\x29\x04\xd0\x00\x00\x80\x00\x00\x00");
+            socket.send(&query).and_then(|_| socket.recv(&mut buffer)).expect("an answer");
+            whole += u32::from(buffer[2] & 2 == 0);
         }
-        (received as f64 / sent as f64, truncated, began.elapsed().as_secs() as u32 + 1)
+        (whole, began.elapsed().as_secs() as u32 + 1)
     };
-    let (factor, truncated, seconds) = flood(b"\x03big", 16);
-    // On a slow machine the queries take longer, and more of them are within the limit of 100 a second.
-    let (whole, allowed) = (QUERIES - truncated, 100 * (seconds + 1));
-    assert!(whole <= allowed, "{whole} whole answers in {seconds} s, {factor:.1} times as much came back");
-    let (_, truncated, _) = flood(b"\x03www", 1);
-    assert_eq!(truncated, 0);
+    for (network, (name, rtype)) in (1..).zip([("big", 16), ("#.wild", 16), ("missing#", 1), ("#.www", 1), ("www", 15)])
+    {
+        let (whole, seconds) = flood(network, name, rtype);
+        // On a slow machine the queries take longer, and more of them are within the limit of 100 a second.
+        assert!((100..=100 * (seconds + 1)).contains(&whole), "{name}: {whole} whole answers in {seconds} s");
+    }
+    assert_eq!(flood(1, "www", 1).0, QUERIES);
 }
