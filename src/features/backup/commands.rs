@@ -17,10 +17,13 @@ use crate::text::plural;
 
 /// How many zones are listed; JSON has them all.
 const SHOWN: usize = 20;
+/// The last line of every report about a backup.
+const NEEDS_KEY: &str = "it does not contain the cluster key; only the key of that time decrypts its DNSSEC keys, TSIG keys and URL passwords";
 
 /// Writes a backup of a running node to one file
 ///
 /// The backup is a consistent snapshot of all the node's data. The file appears once it is complete and verified.
+/// It does not contain the cluster key, and needs the key of its time: keep a copy of the key file.
 #[derive(clap::Args, Debug)]
 pub(crate) struct BackupArgs {
     /// The file to write; an existing file or symbolic link is replaced
@@ -37,7 +40,7 @@ pub(crate) struct BackupArgs {
 /// Creates a data directory from a backup
 ///
 /// A node that starts with this directory serves the zones of the backup. It makes edits as a new author, and joins
-/// only the members that it is configured to join.
+/// only the members that it is configured to join. It needs the cluster key of the backup's time to decrypt the secrets.
 #[derive(clap::Args, Debug)]
 pub(crate) struct RestoreArgs {
     /// The backup file
@@ -137,7 +140,7 @@ fn show(file: &Path, backup: &Backup, json: bool, done: &str) -> Result<Exit, Co
         text += &format!("… and {} more zones\n", zones.len() - SHOWN);
     }
     let (file, count) = (file.display(), plural(zones.len(), "zone"));
-    print(&format!("{text}{file}: {count}, {bytes} bytes, {done}\ntaken {moment} from {whose}\n"))?;
+    print(&format!("{text}{file}: {count}, {bytes} bytes, {done}\ntaken {moment} from {whose}\n{NEEDS_KEY}\n"))?;
     Ok(Exit::Ok)
 }
 

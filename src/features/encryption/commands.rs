@@ -26,7 +26,8 @@ pub(crate) struct KeygenArgs {
 pub(crate) enum KeysCommand {
     /// Rotates the cluster key on all nodes, and removes the old key
     ///
-    /// Service is not interrupted. All nodes must be running and able to write their key files.
+    /// Service is not interrupted. All nodes must be running and able to write their key files. Earlier backups need the
+    /// old key: copy the key file first to keep them usable, and take a new backup afterwards.
     Rotate(OutputArgs),
 }
 
@@ -47,7 +48,10 @@ pub(crate) fn change(KeysCommand::Rotate(args): &KeysCommand) -> Result<Exit, Co
             [only] => format!("{only} uses"),
             members => format!("all {} nodes use", members.len()),
         };
-        format!("{nodes} a new key, and the old one is not accepted any more\n")
+        format!(
+            "{nodes} a new key, and the old one is not accepted any more\n\
+             earlier backups need the old key; take a new one with `grapevine backup FILE`, and keep a copy of the new key\n"
+        )
     })?;
     Ok(Exit::Ok)
 }

@@ -62,6 +62,7 @@ fn a_backup_taken_while_edits_go_on_becomes_a_node_of_its_own() {
     });
     assert!(told.contains("example.test. serial 20260101"), "{told}");
     assert!(told.contains("1 zone, ") && told.contains("from original of cluster grapevine"), "{told}");
+    assert!(told.contains("only the key of that time decrypts"), "{told}");
     assert!(!scene.path("cluster.bak.part").exists());
     add(&node, "after");
 

@@ -39,7 +39,12 @@ fn one_command_gives_all_nodes_a_new_key() {
     let secret = said(&nodes[1].ctl(&["tsig", "show", "deploy."]));
 
     let rotated = nodes[2].ctl(&["keys", "rotate"]);
-    assert_eq!(said(&rotated), "all 3 nodes use a new key, and the old one is not accepted any more\n");
+    let advice =
+        "earlier backups need the old key; take a new one with `grapevine backup FILE`, and keep a copy of the new key";
+    assert_eq!(
+        said(&rotated),
+        format!("all 3 nodes use a new key, and the old one is not accepted any more\n{advice}\n")
+    );
     let new = keys(&nodes[0]);
     assert!(new.len() == 1 && new != old && nodes.iter().all(|node| keys(node) == new), "{new:?}");
 

@@ -208,7 +208,7 @@ function backupTab() {
             settingSection("Backup", paragraph("All zones, settings, users and rules."), [
               inline(button("Download backup", download, { icon: "download" })),
               small(
-                "It lacks the cluster key, the configuration file, local list files and the query log. The command line restores it.",
+                "It lacks the cluster key, the configuration file, local list files and the query log. Keep a copy of the present cluster key: only that key decrypts its secrets. The command line restores it.",
               ),
             ]),
             settingSection(
