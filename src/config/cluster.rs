@@ -136,9 +136,6 @@ impl Config {
     fn warning(&self, new: &Config) -> Option<&'static str> {
         let has_servers =
             |it: &Config| it.resolver.as_ref().map(|it| [!it.upstreams.is_empty(), !it.fallback.is_empty()]);
-        let (old_log, new_log) = (&self.queries, &new.queries);
-        let is_log_reset =
-            !new_log.is_on() || new_log.addresses > old_log.addresses || old_log.is_on_disk && !new_log.is_on_disk;
         match (has_servers(self), has_servers(new)) {
             (Some([true, _] | [_, true]), Some([false, false])) => {
                 Some("no upstream remains, so clients lose recursive resolution")
@@ -146,17 +143,26 @@ impl Config {
             (Some([true, _]), Some([false, true])) => {
                 Some("no upstream remains, so clients lose recursive resolution unless a fallback remains")
             }
-            _ if old_log.is_on() && is_log_reset => {
-                Some("the query log and its statistics are deleted, and an undo does not restore them")
-            }
-            _ => (old_log.is_on() && (new_log.keep < old_log.keep || new_log.bytes < old_log.bytes))
-                .then_some("queries beyond the new limit are deleted, and an undo does not restore them"),
+            _ => None,
         }
     }
 
-    /// The answers that clients no longer get with a new configuration.
+    /// The logged queries that a new configuration deletes.
+    fn lost_queries(&self, new: &Config) -> Option<&'static str> {
+        let (old, new) = (&self.queries, &new.queries);
+        if !old.is_on() {
+            None
+        } else if !new.is_on() || new.addresses > old.addresses || old.is_on_disk && !new.is_on_disk {
+            Some("the query log and its statistics are deleted, and an undo does not restore them")
+        } else {
+            (new.keep < old.keep || new.bytes < old.bytes)
+                .then_some("queries beyond the new limit are deleted, and an undo does not restore them")
+        }
+    }
+
+    /// The answers that clients no longer get with a new configuration, and the data that it deletes.
     fn losses(&self, new: &Config) -> Vec<String> {
-        let mut losses = Vec::new();
+        let mut losses = Vec::from_iter(self.lost_queries(new).map(str::to_owned));
         match (&self.resolver, &new.resolver) {
             (Some(_), None) => losses.push("names outside the cluster's zones get no answers any more".to_owned()),
             (Some(old), Some(new)) => losses.extend(

@@ -225,6 +225,9 @@ impl HistoryFeature {
             }
             let checked = checked?;
             draft.warnings.extend(checked.warning);
+            draft
+                .warnings
+                .extend(WarningCode::AffectsClients.all(checked.losses.into_iter().filter(|_| request.dry_run)));
             parts.extend(checked.entry.map(|change| Part::Config(change.into())));
         }
         let settings = Vec::from_iter(parts.iter().filter_map(setting_of).filter(|_| request.wait == WaitFor::All));

@@ -57,7 +57,7 @@ pub struct ChangeSetting {
     /// Elements to remove from a list.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub remove: Vec<String>,
-    /// Change it even if clients lose something.
+    /// Change it even if clients lose something, or logged queries are deleted.
     pub accept_loss: bool,
     /// Only report what would change: `warnings` has what clients would lose.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -77,7 +77,7 @@ impl ChangeSetting {
 pub struct UndoSetting {
     /// The setting. Default: the one that was changed last.
     pub key: Option<String>,
-    /// Undo it even if clients lose something.
+    /// Undo it even if clients lose something, or logged queries are deleted.
     pub accept_loss: bool,
 }
 

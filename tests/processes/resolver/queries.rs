@@ -123,7 +123,7 @@ fn what_clients_ask_of_any_node_is_found_on_all() {
     two.start();
     until("its queries are back", || found(&one, &["ads.example"]).len() == 1);
 
-    one.told(&["settings", "set", "queries.keep", "off"]);
+    one.told(&["settings", "set", "queries.keep", "off", "--yes"]);
     until("nothing is left", || found(&one, &[]).is_empty() && found(&two, &[]).is_empty());
     for node in [&one, &two] {
         until("the disk is free of them", || !node.data.join("queries").exists());

@@ -48,7 +48,10 @@ export function importResolver() {
       "Import",
       "primary",
     );
-    await save(async () => (await post("/v1/import", request)).change, `Imported ${file.name}`);
+    await save(
+      async (accept_loss) => (await post("/v1/import", { ...request, accept_loss })).change,
+      `Imported ${file.name}`,
+    );
   }
   const help = "A Pi-hole backup, AdGuardHome.yaml, dnsmasq.conf, unbound.conf, or the settings of Technitium.";
   return dialog("Import from another product", field("File", chooser, help), { label: "Preview import", submit });

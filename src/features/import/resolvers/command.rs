@@ -7,8 +7,9 @@ use serde_json::json;
 use super::detect;
 use super::includes::Includes;
 use super::prepare::{IMPORT_TIMEOUT, Prepared, silent_upstreams};
-use crate::cli::{CommandFailure, Exit, OutputArgs, ask, exit_of_set, print, print_json, print_set};
+use crate::cli::{CommandFailure, ConfirmArgs, Exit, OutputArgs, ask, exit_of_set, print, print_json, print_set};
 use crate::features::history::COMMIT_SET;
+use crate::features::settings::confirmed;
 use crate::features::zones::read;
 use crate::transaction::ChangedSet;
 
@@ -25,6 +26,8 @@ pub(crate) struct ImportArgs {
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
+    confirm: ConfirmArgs,
+    #[command(flatten)]
     output: OutputArgs,
 }
 
@@ -38,7 +41,9 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
     let prepared = ask(Prepared::new(&client, &mut imported, &shown.to_string(), args.dry_run))?;
     let mut changed = ChangedSet { dry_run: args.dry_run, ..ChangedSet::default() };
     if !prepared.request.changes.is_empty() {
-        changed = args.output.control.ask(COMMIT_SET.with(&prepared.request).longer_by(IMPORT_TIMEOUT))?;
+        changed = confirmed(&client, &args.confirm, async |client, accept_loss| {
+            client.send(COMMIT_SET.with(&prepared.accepting(accept_loss)).longer_by(IMPORT_TIMEOUT)).await
+        })?;
     }
     if prepared.changes_settings() {
         changed.warnings.extend(ask(silent_upstreams(&client))?);

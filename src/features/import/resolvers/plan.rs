@@ -233,7 +233,10 @@ impl Imported {
                     "the cluster keeps {key} = {old}; `grapevine settings set {key} {}` changes it",
                     shell_word(&value)
                 )),
-                _ => pieces.push((ChangeSetting { value: Some(vec![value]), ..ChangeSetting::of(key) }, option)),
+                _ => pieces.push((
+                    ChangeSetting { value: Some(vec![value]), accept_loss: true, ..ChangeSetting::of(key) },
+                    option,
+                )),
             }
         }
         for (key, elements) in std::mem::take(&mut self.settings.lists) {

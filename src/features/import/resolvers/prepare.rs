@@ -25,7 +25,7 @@ pub(super) const IMPORT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The request that makes an import.
 pub(super) struct Prepared {
-    /// It may have no changes.
+    /// It may have no changes. It accepts all losses until [`Prepared::accepting`].
     pub(super) request: ChangeSet,
     /// Whether the cluster refuses all of the import.
     pub(super) is_refused: bool,
@@ -46,6 +46,19 @@ impl Prepared {
         let (timeout, note) = (Some(format!("{}s", SPREAD_TIME.as_secs())), Some(format!("imported from {file}")));
         let request = ChangeSet { changes, wait: WaitFor::All, timeout, dry_run, note, ..ChangeSet::default() };
         Ok(Prepared { request, is_refused })
+    }
+
+    /// The request, with the user's decision about the losses by new values of settings, such as that of the query log.
+    pub(super) fn accepting(&self, accept_loss: bool) -> ChangeSet {
+        let mut request = self.request.clone();
+        for change in &mut request.changes {
+            if let OneChange::Setting(setting) = change
+                && setting.value.is_some()
+            {
+                setting.accept_loss = accept_loss || self.request.dry_run;
+            }
+        }
+        request
     }
 
     /// Whether the upstreams are worth a test afterwards.

@@ -36,6 +36,9 @@ pub(crate) struct ImportRequest {
     /// Whether to only report the changes.
     #[serde(default)]
     dry_run: bool,
+    /// Import it even if that deletes logged queries.
+    #[serde(default)]
+    accept_loss: bool,
 }
 
 /// The result of an import, as `grapevine resolver import --json` prints it.
@@ -53,7 +56,7 @@ pub(crate) const IMPORT: ApiRequest<ImportRequest, ImportReport> =
 pub(crate) async fn import(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<ImportReport>, ApiError> {
     let (client, text) = (shared.own_client()?, body.clone());
     let prepare = move || {
-        let ImportRequest { name, content, dry_run } = read(&text)?;
+        let ImportRequest { name, content, dry_run, accept_loss } = read(&text)?;
         let refuse = |reason: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("{name}: {reason}"));
         let bytes =
             BASE64.decode(content.as_bytes()).map_err(|error| refuse(format!("it is not in Base64: {error}")))?;
@@ -61,10 +64,10 @@ pub(crate) async fn import(State(shared): Ctx, caller: Caller, body: Bytes) -> R
         let detected = detect::read(Path::new(&name), &bytes, &mut Includes::default());
         let mut imported = detected.map_err(|it| refuse(it.to_string()))?;
         let prepared = block_on(Prepared::new(&client, &mut imported, &name, dry_run));
-        Ok::<_, ApiError>((prepared.map_err(unavailable)?, imported.report.into_lists()))
+        let prepared = prepared.map_err(unavailable)?;
+        Ok::<_, ApiError>((prepared.accepting(accept_loss), prepared.changes_settings(), imported.report.into_lists()))
     };
-    let (prepared, options) = blocking(prepare).await??;
-    let (tests_upstreams, Prepared { request, .. }) = (prepared.changes_settings(), prepared);
+    let (request, tests_upstreams, options) = blocking(prepare).await??;
     let mut change = ChangedSet { dry_run: request.dry_run, ..ChangedSet::default() };
     if !request.changes.is_empty() {
         change = shared.history.commit_set(&caller, request, &body).await?;
