@@ -59,6 +59,8 @@ pub struct AccessRule {
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum RuleClient {
     Key(Name),
+    /// `NETWORK#KEY`: a client needs both.
+    KeyInNetwork(Name, IpNet),
     Network(IpNet),
     /// The clients that may use the resolver.
     Resolver,
@@ -105,6 +107,11 @@ impl FromStr for AccessRule {
         let client = match network(client) {
             Some(network) => RuleClient::Network(network),
             None if action == ClientAction::Query && client == RESOLVER => RuleClient::Resolver,
+            None if let Some((from, key)) = client.split_once('#')
+                && let Some(from) = network(from) =>
+            {
+                RuleClient::KeyInNetwork(name(key)?, from)
+            }
             None => RuleClient::Key(name(client)?),
         };
         let zone = match next("zone")? {
@@ -152,6 +159,7 @@ impl fmt::Display for AccessRule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.client {
             RuleClient::Key(name) => write!(f, "{name}")?,
+            RuleClient::KeyInNetwork(name, network) => write!(f, "{network}#{name}")?,
             RuleClient::Network(network) => write!(f, "{network}")?,
             RuleClient::Resolver => f.write_str(RESOLVER)?,
         }
@@ -169,7 +177,7 @@ impl AccessRule {
     /// The key that a client needs. `None` if the rule is for addresses.
     pub fn key(&self) -> Option<&Name> {
         match &self.client {
-            RuleClient::Key(name) => Some(name),
+            RuleClient::Key(name) | RuleClient::KeyInNetwork(name, _) => Some(name),
             RuleClient::Network(_) | RuleClient::Resolver => None,
         }
     }
@@ -181,7 +189,7 @@ impl AccessRule {
 
     /// Why the rule's names match nothing. A rule for all zones is compared with the existing ones.
     pub fn warning(&self, existing: &[&Name]) -> Option<String> {
-        if let (RuleClient::Key(key), Some(zone)) = (&self.client, &self.zone)
+        if let (Some(key), Some(zone)) = (self.key(), &self.zone)
             && self.records.is_own()
             && !key.is_at_or_below(zone)
         {
@@ -198,18 +206,18 @@ impl AccessRule {
     }
 
     /// Of a client's rules, the highest one selects the view: a key, then the narrowest network, then a single zone, then the base.
-    pub(super) fn precedence(&self) -> (u8, bool, bool) {
-        let narrowness = match &self.client {
-            RuleClient::Key(_) => u8::MAX,
-            RuleClient::Network(network) => unmapped(*network).prefix_len(),
-            RuleClient::Resolver => 0,
-        };
-        (narrowness, self.zone.is_some(), self.view.is_none())
+    pub(super) fn precedence(&self) -> (bool, Option<u8>, bool, bool) {
+        let narrowness = self.network().map(|network| unmapped(network).prefix_len());
+        (self.key().is_some(), narrowness, self.zone.is_some(), self.view.is_none())
     }
 
-    /// The network of the clients. `None` if the rule is for a key.
+    /// The network of the clients. `None` if the rule is for a key at any address.
     pub fn network(&self) -> Option<IpNet> {
-        if let RuleClient::Network(network) = self.client { Some(network) } else { None }
+        if let RuleClient::Network(network) | RuleClient::KeyInNetwork(_, network) = self.client {
+            Some(network)
+        } else {
+            None
+        }
     }
 
     /// The action that the rule allows.
@@ -227,9 +235,11 @@ impl AccessRule {
         })
     }
 
-    /// This rule for the holders of a key.
-    pub fn for_key(&self, key: &Name) -> AccessRule {
-        AccessRule { client: RuleClient::Key(key.clone()), ..self.clone() }
+    /// This rule for the holders of a key, in a network or at any address.
+    pub fn for_key(&self, key: &Name, network: Option<IpNet>) -> AccessRule {
+        let client =
+            network.map_or_else(|| RuleClient::Key(key.clone()), |it| RuleClient::KeyInNetwork(key.clone(), it));
+        AccessRule { client, ..self.clone() }
     }
 
     /// Whether the rule allows this action in a zone, for at least some names.
@@ -243,6 +253,7 @@ impl AccessRule {
     pub(super) fn is_for(&self, key: Option<&Name>, address: IpAddr, may_resolve: &dyn Fn() -> bool) -> bool {
         match &self.client {
             RuleClient::Key(name) => key == Some(name),
+            RuleClient::KeyInNetwork(name, network) => key == Some(name) && unmapped(*network).contains(&address),
             RuleClient::Network(network) => unmapped(*network).contains(&address),
             RuleClient::Resolver => may_resolve(),
         }

@@ -94,7 +94,7 @@ impl Access {
         let is_withheld = move |rule: &AccessRule| {
             rule.zone().is_none()
                 && self.private.contains(zone)
-                && rule.key().is_some_and(|key| self.is_for_one_key(key))
+                && rule.key().is_some_and(|key| self.catalog_reader(key).is_some())
         };
         rules.filter(move |rule| rule.covers(requester, action, zone) && !is_withheld(rule))
     }
@@ -104,15 +104,16 @@ impl Access {
         sign_request(self.keys.get(key)?, message)
     }
 
-    /// Whether a catalog zone is meant for one key: the key has its name, and a rule covers it.
-    pub fn is_for_one_key(&self, catalog: &Name) -> bool {
-        self.rules_of(Some(catalog), Some(catalog)).next().is_some()
+    /// The only client of a catalog zone that is meant for one key: the key has its name, and a rule covers it.
+    pub fn catalog_reader(&self, catalog: &Name) -> Option<Requester> {
+        let network = self.rules_of(Some(catalog), Some(catalog)).next()?.network().unwrap_or_default();
+        Some(Requester { key: Some(catalog.clone()), address: network.addr() })
     }
 
     /// The key of a catalog zone that publishes this zone by name, if any.
     pub fn publishing_key(&self, zone: &Name) -> Option<&Name> {
         let is_transfer = |rule: &AccessRule| rule.action() == ClientAction::Transfer;
-        let mut catalogs = self.keys.keys().filter(|key| *key != zone && self.is_for_one_key(key));
+        let mut catalogs = self.keys.keys().filter(|key| *key != zone && self.catalog_reader(key).is_some());
         catalogs.find(|key| self.rules_of(Some(key), Some(zone)).any(is_transfer))
     }
 
@@ -237,6 +238,7 @@ mod tests {
     #[test]
     fn rules_are_found_by_key_and_zone_in_the_order_of_their_precedence() {
         let ranked = [
+            "192.0.2.0/24#k. transfer all",
             "k. transfer b.test. view=one",
             "k. transfer b.test. view=two",
             "k. transfer all",
@@ -273,6 +275,7 @@ mod tests {
             "k. update all self",
             "resolver query corp.example.",
             "resolver. query all",
+            "2001:db8::/32#k. transfer all view=inside",
         ] {
             assert_eq!(rule.parse::<AccessRule>().map(|rule| rule.to_string()), Ok(rule.to_owned()));
         }

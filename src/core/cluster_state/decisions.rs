@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::orphaned_rules::OrphanedRules;
 use crate::access::{Access, EndedSessions, Revocations, Rule, TsigKey, ZonePrivacy};
 use crate::blocking::ListFile;
 use crate::encryption::KeySealer;
@@ -20,6 +21,7 @@ use crate::zone::{Name, ZoneSet, catalog_name};
 pub struct Decisions {
     tables: Tables,
     access: Arc<Access>,
+    orphaned: OrphanedRules,
     local: Arc<LocalNames>,
     views: Arc<Views>,
     /// Revocations that apply although the stored catalog does not have them yet.
@@ -31,14 +33,18 @@ pub struct Decisions {
 impl Decisions {
     /// Those of an empty catalog.
     pub(super) fn new(sealer: Arc<KeySealer>) -> Decisions {
-        let (access, local, views, revoked, silent, expired) = Default::default();
-        Decisions { tables: Tables::new(sealer), access, local, views, revoked, silent, expired }
+        let (access, orphaned, local, views, revoked, silent, expired) = Default::default();
+        Decisions { tables: Tables::new(sealer), access, orphaned, local, views, revoked, silent, expired }
     }
 
     /// Those in a later version of the zones, and whether they differ. The cost depends on what has changed.
     pub(super) fn after(&self, zones: &ZoneSet) -> (Decisions, bool) {
         let mut next = self.clone();
-        let changed = next.tables.advance(zones.get(&catalog_name()));
+        let mut changed = next.tables.advance(zones.get(&catalog_name()));
+        next.orphaned = self.orphaned.after(zones, &next.tables, &changed);
+        if next.orphaned != self.orphaned {
+            changed.extend(self.orphaned.iter().chain(next.orphaned.iter()).map(|rule| RowId::of::<Rule>(rule)));
+        }
         if changed.iter().any(LocalNames::depends_on) {
             Arc::make_mut(&mut next.local).update(&next.tables, &changed);
         }
@@ -80,7 +86,8 @@ impl Decisions {
         self.revoked = revoked;
         for id in changed {
             if id.schema().is::<Rule>() {
-                Arc::make_mut(&mut self.access).set_rule(&id.key, self.tables.get::<Rule>(&id.key).is_some());
+                let applies = self.tables.get::<Rule>(&id.key).is_some() && !self.orphaned.contains(&id.key);
+                Arc::make_mut(&mut self.access).set_rule(&id.key, applies);
             } else if let (true, Ok(name)) = (id.schema().is::<TsigKey>(), id.key.parse()) {
                 Arc::make_mut(&mut self.access).set_key(name, self.tables.get::<TsigKey>(&id.key).as_deref());
             } else if let (true, Ok(origin)) = (id.schema().is::<ZonePrivacy>(), id.key.parse()) {
@@ -108,6 +115,11 @@ impl Decisions {
     /// The access rules, also those that only a later release understands.
     pub fn rules(&self) -> Vec<String> {
         self.tables.all::<Rule>().map(|rule| rule.text.clone()).collect()
+    }
+
+    /// Whether one of them permits nothing, because it was meant for a deleted zone.
+    pub fn is_orphaned(&self, rule: &str) -> bool {
+        self.orphaned.contains(rule)
     }
 
     /// The TSIG keys and the access rules, indexed for DNS requests.

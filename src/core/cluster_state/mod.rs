@@ -15,6 +15,7 @@ mod decisions;
 mod entry_change;
 
 mod metadata_rules;
+mod orphaned_rules;
 mod snapshot;
 mod state;
 mod zone_kind;
@@ -22,7 +23,7 @@ mod zone_kind;
 pub use change::ClusterChange;
 pub use decisions::Decisions;
 pub use entry_change::{EntryChange, EntryDraft};
-pub use metadata_rules::{RULE_KINDS, RuleKind, TRANSFER_KEYS, granted_rules};
+pub use metadata_rules::{RULE_KINDS, RuleKind, TRANSFER_KEYS, UPDATE_KEYS, UPDATE_NETWORKS, granted_rules};
 pub use snapshot::ClusterSnapshot;
 pub use state::ClusterState;
 pub use zone_kind::{ZoneKind, ZoneOperation, is_disposable};

@@ -56,8 +56,8 @@ pub enum LeftOutReason {
     InheritedZone,
     /// The clients of an access rule can be in several views.
     RuleInView,
-    /// A key is accepted in a view only from some addresses.
-    KeyInView,
+    /// No client of an access rule is known to reach the rule's view.
+    OutsideView,
     /// Views share a dynamic zone that the base does not have.
     SharedZone,
     /// An included file cannot be read, for this reason.

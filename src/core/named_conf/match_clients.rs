@@ -20,11 +20,18 @@ pub(super) struct MatchClients {
     pub(super) keys: BTreeMap<Name, bool>,
     /// Whether a key follows an excluded network, and so is not accepted from all addresses.
     pub(super) excludes_before_keys: bool,
+    /// The key of the requests that `networks` is about. Where the list names it, it matches any address.
+    signer: Option<Name>,
 }
 
 impl MatchClients {
     /// The clients of a view, or of a configuration without views. The error is a part that cannot be converted.
     pub(super) fn of_view(view: &[Statement], acls: &Acls<'_>) -> Result<MatchClients, String> {
+        MatchClients::of_signed(view, acls, None)
+    }
+
+    /// The same, with the networks from which a request with this key matches.
+    pub(super) fn of_signed(view: &[Statement], acls: &Acls<'_>, key: Option<&Name>) -> Result<MatchClients, String> {
         let restricts = |it: &&Statement| match it.name() {
             "match-destinations" => it.block().first().is_none_or(|first| first.name() != "any"),
             "match-recursive-only" => matches!(it.word(1), Some("yes" | "true" | "1")),
@@ -34,7 +41,7 @@ impl MatchClients {
             return Err(other.name().to_owned());
         }
         let Some(list) = last(view, &["match-clients"]) else { return Ok(MatchClients::all()) };
-        let mut clients = MatchClients::default();
+        let mut clients = MatchClients { signer: key.cloned(), ..MatchClients::default() };
         clients.add_list(list.block(), acls, 0).map_err(|it| format!("{it} in match-clients"))?;
         Ok(clients)
     }
@@ -105,7 +112,7 @@ impl MatchClients {
             };
             match (&words[..], nested) {
                 (_, Some(list)) if depth < MAX_DEPTH => {
-                    let mut inner = MatchClients::default();
+                    let mut inner = MatchClients { signer: self.signer.clone(), ..MatchClients::default() };
                     inner.add_list(list, acls, depth + 1)?;
                     self.add_nested(&inner, is_included);
                 }
@@ -114,7 +121,11 @@ impl MatchClients {
                 (["localhost"], _) => self.add(&["127.0.0.1", "::1"], is_included),
                 (["key", name], _) => {
                     self.excludes_before_keys |= self.has_exclusion();
-                    self.keys.entry(name.parse().map_err(|_| words.join(" "))?).or_insert(is_included);
+                    let name: Name = name.parse().map_err(|_| words.join(" "))?;
+                    if self.signer.as_ref() == Some(&name) {
+                        self.add(ANY, is_included);
+                    }
+                    self.keys.entry(name).or_insert(is_included);
                 }
                 ([word], _) if network(word).is_some() => self.add(&[word], is_included),
                 _ => return Err(words.join(" ")),
@@ -136,6 +147,13 @@ impl MatchClients {
             self.keys.entry(key.clone()).or_insert(is_included);
         }
     }
+}
+
+/// The networks that one list includes, and none of the earlier ones.
+pub(super) fn first_matched(own: &MatchClients, earlier: &[MatchClients]) -> Vec<IpNet> {
+    let listed = earlier.iter().chain([own]).flat_map(|list| list.networks.keys()).copied().collect();
+    let parts = all_parts(&listed).filter(|part| own.include(*part) && !earlier.iter().any(|it| it.include(*part)));
+    IpNet::aggregate(&parts.collect())
 }
 
 /// The [`uniform_parts`] of all addresses.

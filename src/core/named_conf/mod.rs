@@ -13,6 +13,7 @@ mod server;
 mod syntax;
 #[cfg(test)]
 mod tests;
+mod view_reach;
 mod views;
 mod zones;
 
@@ -21,5 +22,5 @@ pub use left_out::{LeftOut, LeftOutReason};
 pub use query_clients::QueryClients;
 pub use server::{BindServer, Choice};
 pub use syntax::{Load, Place, Statement, SyntaxError, expand, parse};
-pub use views::read_all_views;
+pub use views::{read_all_views, read_one_view};
 pub use zones::{BindZone, NoContent, ZoneSource};

@@ -143,13 +143,13 @@ impl BindServer {
     }
 
     /// Takes the zones of the view as zones for all clients. Those that `allow-query` limits to the view's clients stay restricted.
-    pub fn for_all_clients(mut self) -> BindServer {
+    pub(super) fn for_all_clients(mut self) -> BindServer {
         self.zones.iter_mut().for_each(|zone| zone.is_restricted |= !zone.clients.are_all());
         self
     }
 
     /// Restricts the zones to the clients of their view, which is not imported.
-    pub fn with_private_view(mut self) -> BindServer {
+    pub(super) fn with_private_view(mut self) -> BindServer {
         for zone in self.zones.iter_mut().filter(|_| self.restricted_view.is_some()) {
             zone.is_restricted = true;
             zone.clients = match &self.view_clients {

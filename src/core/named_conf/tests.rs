@@ -246,6 +246,21 @@ fn the_key_that_controls_bind_is_no_key_of_the_cluster() {
 }
 
 #[test]
+fn a_secondary_zone_keeps_the_key_of_its_primary_s_network_and_is_not_transferred_without_its_tls() {
+    let source = |primaries: &str| {
+        let text = format!(
+            "server 192.0.2.0/24 {{ keys wide; }}; server 192.0.2.1/32 {{ keys own; }}; primaries list {{ 192.0.2.3; }};
+             zone a {{ type secondary; primaries {{ {primaries}; }}; }};"
+        );
+        only(&text).zones.remove(0).source
+    };
+    let primary = |address: &str, key: &str| ZoneSource::Primaries(vec![address.to_owned()], key.parse().ok());
+    assert_eq!(source("192.0.2.1"), primary("192.0.2.1:53", "own"));
+    assert_eq!(source("192.0.2.1 tls ephemeral; 192.0.2.2"), primary("192.0.2.2:53", "wide"));
+    assert!(matches!(source("list tls ephemeral"), ZoneSource::UnknownPrimaries(why) if why.contains("TLS")));
+}
+
+#[test]
 fn a_secondary_with_one_address_keeps_the_view_of_each_key() {
     let text = r#"key ext { algorithm hmac-sha256; secret "c2VjcmV0c2VjcmV0c2VjcmV0"; };
         options { allow-transfer { 10.0.0.2; }; };
@@ -254,9 +269,8 @@ fn a_secondary_with_one_address_keeps_the_view_of_each_key() {
     let (server, _) = super::read_all_views(&parse("named.conf", text).expect("it is well-formed")).expect("views");
     assert_eq!(
         Vec::from_iter(server.rules.iter().map(ToString::to_string)),
-        ["10.0.0.2/32 transfer a. view=in", "ext. transfer a."]
+        ["10.0.0.2/32 transfer a. view=in", "10.0.0.2/32#ext. transfer a."]
     );
-    assert!(server.left_out.iter().any(|it| it.what.contains("restriction of the key ext.")));
 }
 
 #[test]
@@ -264,7 +278,7 @@ fn the_updates_of_a_view_never_get_the_rule_of_the_base() {
     for (clients, allowed, expected) in [
         ("10/8", "key k", ""),
         ("!10.128/9; 10/8", "10/8", "10.0.0.0/9 update a. view=in, 10.128.0.0/9 update a."),
-        ("key k", "10.0.0.2", "k. update a. view=in, 10.0.0.2/32 update a."),
+        ("key k", "10.0.0.2", "10.0.0.2/32#k. update a. view=in, 10.0.0.2/32 update a."),
     ] {
         let text = format!(
             r#"key k {{ algorithm hmac-sha256; secret "c2VjcmV0c2VjcmV0c2VjcmV0"; }};
@@ -333,7 +347,7 @@ fn a_view_that_is_imported_for_all_clients_keeps_the_restrictions_of_its_zones()
     let text = "view in { match-clients { 10/8; }; zone a { type primary; file a; allow-query { 10/8; }; };
         zone b { type primary; file b; }; };";
     let statements = parse("named.conf", text).expect("it is well-formed");
-    let server = super::BindServer::read(&statements, Some("in")).expect("the view").for_all_clients();
+    let server = super::read_one_view(&statements, Some("in")).expect("the view");
     assert_eq!(Vec::from_iter(server.zones.iter().map(|zone| zone.is_restricted)), [true, false]);
 }
 

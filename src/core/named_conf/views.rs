@@ -10,6 +10,7 @@ use super::match_clients::{ANY, MatchClients, uniform_parts};
 use super::query_clients::QueryClients;
 use super::server::{BindServer, Choice, is_internet};
 use super::syntax::{Place, Statement};
+use super::view_reach::ViewReach;
 use super::zones::{BindZone, ZoneSource};
 use crate::access::{AccessRule, ClientAction};
 use crate::view::{View, Views};
@@ -32,10 +33,10 @@ pub fn read_all_views(statements: &[Statement]) -> Result<(BindServer, Vec<View>
         Err(Choice::Needed(names)) => names,
         // A secondary zone cannot be in a view.
         Ok(BindServer { restricted_view: Some(name), zones, .. }) if !zones.iter().any(is_secondary) => vec![name],
-        single => return Ok((single?.with_private_view(), Vec::new())),
+        single => return Ok((within_view(single?, statements).with_private_view(), Vec::new())),
     };
-    let views = statements.iter().filter(|statement| is_internet(statement, "view"));
-    let views = views.map(|view| BindView::read(statements, view)).collect::<Result<Vec<_>, _>>()?;
+    let written = Vec::from_iter(statements.iter().filter(|statement| is_internet(statement, "view")));
+    let views = written.iter().map(|view| BindView::read(statements, view)).collect::<Result<Vec<_>, _>>()?;
     let for_all =
         views.iter().filter(|view| view.clients.include(IpNet::default()) && view.clients.networks.len() == ANY.len());
     if BTreeSet::from_iter(views.iter().map(|view| &view.name)).len() < views.len()
@@ -60,10 +61,17 @@ pub fn read_all_views(statements: &[Statement]) -> Result<(BindServer, Vec<View>
     let (zones, rules, left_out) = Default::default();
     let mut server =
         BindServer { zones, rules, left_out, restricted_view: None, ..BindServer::read(statements, Some(&names[0]))? };
-    for view in &views {
+    for (position, view) in views.iter().enumerate() {
         view.add_zones(base, &mut server);
-        view.add_rules(base, &views, &converted, &mut server);
+        let reach = ViewReach::new(statements, written[position], written[..position].to_vec());
+        view.add_rules(base, &views, &converted, reach, &mut server);
     }
+    let known = BTreeSet::from_iter(server.rules.iter().map(AccessRule::to_string));
+    // A key that a zone accepts from any address needs no further rules for some networks.
+    server.rules.retain(|rule| {
+        let key = rule.key().filter(|_| rule.network().is_some() && rule.view().is_none());
+        key.is_none_or(|key| !known.contains(&rule.for_key(key, None).to_string()))
+    });
     // Clients that match no view of BIND get the base.
     if converted.iter().any(|view| view.name == name(None)) {
         server.zones.iter_mut().for_each(|zone| zone.is_restricted |= !zone.origin.has_view());
@@ -92,6 +100,34 @@ fn unite_clients(views: &[BindView], zones: &mut [BindZone]) {
             (zone.is_restricted, zone.clients) = (true, all.clone());
         }
     }
+}
+
+/// Reads a configuration with at most one view, or the named view, whose zones are then meant for all clients.
+pub fn read_one_view(statements: &[Statement], view: Option<&str>) -> Result<BindServer, Choice> {
+    let server = within_view(BindServer::read(statements, view)?, statements);
+    Ok(if view.is_some() { server.for_all_clients() } else { server.with_private_view() })
+}
+
+/// Keeps the access rules of a single view to the clients in its `match-clients`.
+fn within_view(mut server: BindServer, statements: &[Statement]) -> BindServer {
+    let is_chosen = |it: &&Statement| is_internet(it, "view") && it.word(1) == server.restricted_view.as_deref();
+    let Some(view) = statements.iter().find(is_chosen) else { return server };
+    let clients = MatchClients::of_view(view.block(), &acls_of(statements, view.block())).unwrap_or_default();
+    let mut reach = ViewReach::new(statements, view, Vec::new());
+    for rule in std::mem::take(&mut server.rules) {
+        let mut rules = reach.restrict(&rule, rule.key());
+        // A key can let in a client of a network that the view does not list.
+        if rule.key().is_none() && rules != [rule.clone()] {
+            let keys = clients.keys.iter().filter(|(_, is_included)| **is_included);
+            rules.extend(keys.flat_map(|(key, _)| reach.restrict(&rule, Some(key))));
+        }
+        if rules.is_empty() {
+            let (place, what) = (view.place.clone(), format!("the rule `{rule}`"));
+            server.left_out.push(LeftOut { place, what, zones: Vec::new(), reason: LeftOutReason::OutsideView });
+        }
+        server.rules.extend(rules);
+    }
+    server
 }
 
 impl BindView {
@@ -141,14 +177,21 @@ impl BindView {
     }
 
     /// Adds the view's access rules, for those of their clients that BIND sends to this view.
-    fn add_rules(&self, base: Option<&BindView>, all: &[BindView], converted: &[View], server: &mut BindServer) {
+    fn add_rules(
+        &self,
+        base: Option<&BindView>,
+        all: &[BindView],
+        converted: &[View],
+        mut reach: ViewReach<'_>,
+        server: &mut BindServer,
+    ) {
         let (is_base, index) = (base.is_some_and(|base| base.name == self.name), Views::new(converted));
         let networks = BTreeSet::from_iter(converted.iter().flat_map(|view| &view.networks).copied());
         let is_own =
             |network: &IpNet| index.of_network(*network).map_or(is_base, |view| index.names()[view] == self.name);
         let selectors = BTreeSet::from_iter(all.iter().flat_map(|view| view.clients.keys.keys()));
         let selects = |key: &Name| view_of_key(key, all, base).is_some_and(|view| view.name == self.name);
-        let (mut rules, mut widened) = (Vec::new(), BTreeSet::new());
+        let mut rules = Vec::new();
         for rule in &self.server.rules {
             let is_transfer = rule.action() == ClientAction::Transfer;
             let is_shared =
@@ -163,9 +206,9 @@ impl BindView {
             if view.is_some() && !is_transfer && others.clone().any(|it| it == source) {
                 self.leave_out(format!("the shared zone of the rule `{rule}`"), LeftOutReason::SharedZone, server);
             }
-            let clients = match (rule.key(), rule.network()) {
+            let own = match (rule.key(), rule.network()) {
                 (Some(key), _) if selectors.contains(key) && (is_transfer || !is_shadowed(key, all, base)) => {
-                    Some(Vec::from_iter(selects(key).then_some(None)))
+                    Some(if selects(key) { reach.restrict(rule, Some(key)) } else { Vec::new() })
                 }
                 // With the base's rule alone, internal updates would become public.
                 (Some(_), _)
@@ -174,36 +217,33 @@ impl BindView {
                 {
                     None
                 }
-                (key, None) => {
-                    widened.extend(view.and(key));
-                    Some(vec![None])
-                }
+                // The base is for any address.
+                (_, None) if is_base => Some(vec![rule.clone()]),
+                (key, None) => Some(reach.restrict(rule, key)),
                 (_, Some(allowed)) => {
                     // One client can reach several views, with a key for each.
-                    for key in selectors.iter().copied().filter(|key| {
+                    let keys = selectors.iter().copied().filter(|key| {
                         selects(key)
                             && (is_transfer || rule.action() == ClientAction::Update && !is_shadowed(key, all, base))
-                    }) {
-                        rules.extend(rule.for_key(key).for_view(None, view));
-                        widened.insert(key);
-                    }
+                    });
+                    let signed = Vec::from_iter(keys.flat_map(|key| reach.restrict(rule, Some(key))));
                     // The base's transfer rule may stay wide, because the narrower ones of views win.
-                    let mut own =
-                        Vec::from_iter(uniform_parts(allowed, &networks).into_iter().filter(is_own).map(Some));
+                    let mut own = Vec::from_iter(uniform_parts(allowed, &networks).into_iter().filter(is_own));
                     if is_base && is_transfer && !own.is_empty() {
-                        own = vec![Some(allowed)];
+                        own = vec![allowed];
                     }
-                    Some(own)
+                    Some(
+                        signed
+                            .into_iter()
+                            .chain(own.into_iter().filter_map(|it| rule.for_view(Some(it), None)))
+                            .collect(),
+                    )
                 }
             };
-            match clients {
-                Some(clients) => rules.extend(clients.into_iter().filter_map(|network| rule.for_view(network, view))),
+            match own {
+                Some(own) => rules.extend(own.iter().filter_map(|rule| rule.for_view(None, view))),
                 None => self.leave_out(format!("the rule `{rule}`"), LeftOutReason::RuleInView, server),
             }
-        }
-        for key in widened {
-            let what = format!("the restriction of the key {key} to some addresses");
-            self.leave_out(what, LeftOutReason::KeyInView, server);
         }
         let mut known = BTreeSet::from_iter(server.rules.iter().map(AccessRule::to_string));
         server.rules.extend(rules.into_iter().filter(|rule| known.insert(rule.to_string())));

@@ -1,8 +1,12 @@
 //! The zones of a configuration, and where their content comes from.
 
 use std::collections::BTreeMap;
+use std::iter::successors;
 use std::net::{IpAddr, SocketAddr};
 
+use ipnet::IpNet;
+
+use super::clients::network;
 use super::left_out::{LeftOutReason, LeftOuts};
 use super::query_clients::QueryClients;
 use super::syntax::{Statement, inherited, last, value};
@@ -72,11 +76,11 @@ impl NoContent {
     }
 }
 
-/// The named lists of servers in a configuration, and the keys for single servers.
+/// The named lists of servers in a configuration, and the keys for the servers in a network.
 #[derive(Debug, Default)]
 pub(super) struct Remotes<'s> {
     lists: BTreeMap<&'s str, &'s Statement>,
-    keys: BTreeMap<IpAddr, &'s str>,
+    keys: BTreeMap<IpNet, &'s str>,
 }
 
 /// A server in a list.
@@ -84,6 +88,7 @@ pub(super) struct Remotes<'s> {
 pub(super) struct Remote {
     pub(super) address: SocketAddr,
     pub(super) key: Option<String>,
+    needs_tls: bool,
 }
 
 impl Remote {
@@ -104,7 +109,7 @@ impl<'s> Remotes<'s> {
                 ("server", Some(address)) => {
                     let key = last(statement.block(), &["keys"])
                         .and_then(|keys| keys.word(1).or_else(|| keys.block().first().map(Statement::name)));
-                    self.keys.extend(address.parse::<IpAddr>().ok().zip(key));
+                    self.keys.extend(network(address).zip(key));
                 }
                 _ => {}
             }
@@ -114,22 +119,36 @@ impl<'s> Remotes<'s> {
     /// The servers in a statement such as `primaries port 5353 { 192.0.2.1; others; }`.
     pub(super) fn servers(&self, statement: &Statement) -> Vec<Remote> {
         let mut found = Vec::new();
-        self.add(statement, PORT, None, &mut found, 0);
+        self.add(statement, PORT, (None, false), &mut found, 0);
         found
     }
 
-    fn add(&self, list: &Statement, port: u16, key: Option<&str>, found: &mut Vec<Remote>, depth: usize) {
+    fn add(
+        &self,
+        list: &Statement,
+        port: u16,
+        (key, needs_tls): (Option<&str>, bool),
+        found: &mut Vec<Remote>,
+        depth: usize,
+    ) {
         let port_of = |of: &Statement| of.after("port").and_then(|port| port.parse().ok());
         let port = port_of(list).unwrap_or(port);
         for server in list.block() {
             let key = server.after("key").or(key);
+            let needs_tls = server.after("tls").map_or(needs_tls, |tls| tls != "none");
             if let Ok(address) = server.name().parse::<IpAddr>() {
-                let key = key.or_else(|| self.keys.get(&address).copied()).map(str::to_owned);
-                found.push(Remote { address: SocketAddr::new(address, port_of(server).unwrap_or(port)), key });
+                let of_network =
+                    successors(Some(IpNet::from(address)), IpNet::supernet).find_map(|it| self.keys.get(&it));
+                let key = key.or(of_network.copied()).map(str::to_owned);
+                found.push(Remote {
+                    address: SocketAddr::new(address, port_of(server).unwrap_or(port)),
+                    key,
+                    needs_tls,
+                });
             } else if let Some(named) = self.lists.get(server.name())
                 && depth < MAX_DEPTH
             {
-                self.add(named, port, key, found, depth + 1);
+                self.add(named, port, (key, needs_tls), found, depth + 1);
             }
         }
     }
@@ -162,9 +181,13 @@ pub(super) fn source(
                 }
                 return ZoneSource::UnknownPrimaries("it names no primaries");
             };
-            let servers = remotes.servers(list);
+            let mut servers = remotes.servers(list);
             if servers.is_empty() {
                 return ZoneSource::UnknownPrimaries("none of its primaries has an address here");
+            }
+            servers.retain(|server| !server.needs_tls);
+            if servers.is_empty() {
+                return ZoneSource::UnknownPrimaries("its primaries use TLS, and nodes would transfer it unencrypted");
             }
             let key = servers.iter().find_map(|server| server.key.clone());
             if servers.iter().any(|server| server.key != key) {

@@ -1,5 +1,6 @@
 //! All tables in one version of the catalog. The maps are persistent, so the next version costs only what has changed.
 
+use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
@@ -210,6 +211,14 @@ impl Tables {
     pub(super) fn untyped(&self, table: &str) -> impl Iterator<Item = (&String, &StoredRow)> {
         let slots = self.slots.get(table).into_iter().flat_map(Map::iter);
         slots.flat_map(|(key, slot)| self.applying(slot).map(move |row| (key, row)))
+    }
+
+    /// The row with this key, also if it does not apply because of [`Trouble::Invalid`].
+    pub fn unchecked<K: Kind>(&self, key: &str) -> Option<K> {
+        let id = RowId::of::<K>(key);
+        let images = Decoded::new(id.schema(), self.records(&id), self.context()).images(id.schema());
+        let value = (id.schema().read)(&images.into_iter().flatten().next()?.fields)?;
+        (&*value as &dyn Any).downcast_ref().cloned()
     }
 
     /// The elements of the lists of a row that several changes have removed concurrently, in JSON.

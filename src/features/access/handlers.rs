@@ -129,8 +129,11 @@ pub(crate) async fn add_rule(
     let public = rule.zone().filter(is_public).map(|zone| {
         format!("{zone} is public, so every client can query it until you run `grapevine zone set {zone} private`")
     });
+    let orphaned = zones.state().decisions().is_orphaned(&rule.to_string()).then(|| {
+        "it permits nothing, because the PowerDNS API set it for a deleted zone; set the metadata again".to_owned()
+    });
     let (missing, warning) =
-        (missing.chain(view).collect(), public.or_else(|| rule.warning(&zones.ordinary_origins())));
+        (missing.chain(view).collect(), public.or(orphaned).or_else(|| rule.warning(&zones.ordinary_origins())));
     Ok((members, Json(AddedRule { rule: rule.to_string(), missing, warning })))
 }
 

@@ -74,7 +74,9 @@ pub(super) fn with_advice(left_out: &LeftOut) -> String {
                 .to_owned()
         }
         LeftOutReason::SharedZone => "an update changes only one view; merge the views that share it".to_owned(),
-        LeftOutReason::KeyInView => "the key works from any address; keep it secret, or remove its rules".to_owned(),
+        LeftOutReason::OutsideView => {
+            "none of its clients is known to match the view; add a rule for those that do with `grapevine access add`".to_owned()
+        }
         LeftOutReason::OtherView(view) => {
             format!("import them with `--view {view}` as well, if everybody may see them")
         }

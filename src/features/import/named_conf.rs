@@ -16,7 +16,7 @@ use crate::features::history::commands::apply;
 use crate::features::secondary::{MIRROR, MirrorRequest};
 use crate::features::zones::{DECLARE_ZONE, DeclareRequest, read};
 use crate::master::ZoneFile;
-use crate::named_conf::{BindServer, BindZone, LeftOut, ZoneSource, expand, parse, read_all_views};
+use crate::named_conf::{BindServer, BindZone, LeftOut, ZoneSource, expand, parse, read_all_views, read_one_view};
 use crate::text::{plural, text_of};
 use crate::view::View;
 use crate::zone::{Name, RecordType, Zone};
@@ -180,11 +180,7 @@ impl ZoneImportArgs {
         let statements = expand(statements, &mut load).map_err(|error| wrong(error.to_string()))?;
         let server = match (&self.view, &self.from) {
             (None, None) => read_all_views(&statements),
-            (None, Some(_)) => {
-                BindServer::read(&statements, None).map(|server| (server.with_private_view(), Vec::new()))
-            }
-            // `--view` says that its zones are for all clients.
-            (Some(view), _) => BindServer::read(&statements, Some(view)).map(|server| (server.for_all_clients(), Vec::new())),
+            (view, _) => read_one_view(&statements, view.as_deref()).map(|server| (server, Vec::new())),
         };
         server.map_err(|error| self.unusable(error))
     }
@@ -206,7 +202,7 @@ impl ZoneImportArgs {
     }
 
     fn step(&self, zone: BindZone, directory: &Path) -> (Name, ImportStep) {
-        let mirror = |primaries, key| ImportStep::Mirror(MirrorRequest { primaries, key, catalog: false });
+        let mirror = |primaries, key| ImportStep::Mirror(MirrorRequest { primaries, key, ..MirrorRequest::default() });
         let step = match (zone.source, &self.from) {
             (ZoneSource::Nothing(why), None) => ImportStep::Skip(why_skipped(&zone.origin, &why)),
             // A running server can transfer all zones that have content, whatever form its files have.

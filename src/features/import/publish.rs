@@ -200,7 +200,7 @@ pub(crate) fn follow(args: &ZoneFollowArgs) -> Result<Exit, CommandFailure> {
     let key = SharedKey { name: offer.name.clone(), algorithm: ALGORITHM.to_owned(), secret: offer.secret };
     ask(client.send(ADD_TSIG_KEYS.with(&AddKeys { keys: vec![key], ..AddKeys::default() })))?;
     let primaries = offer.primaries.iter().map(ToString::to_string).collect();
-    let request = MirrorRequest { primaries, key: Some(offer.name.clone()), catalog: true };
+    let request = MirrorRequest { primaries, key: Some(offer.name.clone()), catalog: true, ..MirrorRequest::default() };
     ask(client.send(MIRROR.with(&request).of(&offer.name)))?;
     print("this cluster is a secondary for the zones of the other one; `grapevine zone mirror` shows their state\n")?;
     Ok(Exit::Ok)

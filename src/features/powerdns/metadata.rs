@@ -10,13 +10,13 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::change::parts_of;
-use super::deadline::Deadline;
+use super::deadline::{Deadline, outcome_headers};
 use super::forms::refusal;
 use super::rules::{RuleChanges, clients};
 use super::settings::KeptSettings;
 use super::state::{Ctx, PowerDnsFeature};
-use crate::admin::{ApiError, Caller, read};
-use crate::cluster_state::{RULE_KINDS, granted_rules};
+use crate::admin::{ApiError, Caller, Needs, read};
+use crate::cluster_state::{RULE_KINDS, UPDATE_KEYS, UPDATE_NETWORKS, granted_rules};
 use crate::replica::zone_notes;
 use crate::zone::Name;
 
@@ -85,6 +85,9 @@ impl PowerDnsFeature {
             metadata
                 .insert(kind.name.to_owned(), clients(kind, &zones, zone, caller).into_iter().map(spelled).collect());
         }
+        if !caller.may(Needs::Admin, None) {
+            metadata.remove(UPDATE_NETWORKS);
+        }
         metadata.insert("SOA-EDIT".to_owned(), soa_edit.filter(|it| !it.is_empty()).into_iter().collect());
         metadata.insert("SOA-EDIT-API".to_owned(), vec![soa_edit_api.unwrap_or_else(|| "DEFAULT".to_owned())]);
         metadata.retain(|_, values| !values.is_empty());
@@ -120,12 +123,31 @@ impl PowerDnsFeature {
                 kept.set_metadata(kind.name, &Vec::from_iter(values.iter().filter(is_own).cloned()))?;
                 rules
             }
+            None if kind == UPDATE_NETWORKS => self.plan_update_networks(&zone, &values, &mut kept, caller)?,
             None if kind.starts_with("X-") => kept.set_metadata(kind, &values).map(|()| RuleChanges::default())?,
             None => return Err(refusal(format!("Unsupported metadata kind '{kind}': {}", remedy(kind)))),
         };
         let parts = parts_of(&zone, Vec::new(), None, (zone_notes(&zones, &zone), vec![kept.note()]));
-        let headers = self.commit_with_rules(caller, &zone, parts, rules, deadline, Some(lock)).await?;
+        let mut headers = self.commit_with_rules(caller, &zone, parts, rules, deadline, Some(lock)).await?;
+        if let Some(warning) = awaited(kind, &kept) {
+            for (name, value) in &outcome_headers(&zone, &[], &[warning]) {
+                headers.append(name, value.clone());
+            }
+        }
         Ok((headers, Json(describe(kind, &values))))
+    }
+}
+
+/// The warning after a request that leaves only one of the two kinds that updates need.
+fn awaited(kind: &str, kept: &KeptSettings) -> Option<String> {
+    match [UPDATE_KEYS.name, UPDATE_NETWORKS].map(|name| kept.metadata.contains_key(name)) {
+        [true, false] if kind == UPDATE_KEYS.name => {
+            Some(format!("new keys may update only from loopback addresses until {UPDATE_NETWORKS} is set"))
+        }
+        [false, true] if kind == UPDATE_NETWORKS => {
+            Some(format!("updates from these networks also need a key in {}", UPDATE_KEYS.name))
+        }
+        _ => None,
     }
 }
 
@@ -136,12 +158,12 @@ fn describe(kind: &str, values: &[String]) -> Value {
 fn remedy(kind: &str) -> &'static str {
     match kind {
         "ALSO-NOTIFY" => "`grapevine settings add dns.also-notify ADDRESS` notifies a secondary of all zones",
-        "ALLOW-DNSUPDATE-FROM" => {
-            "a key works from any address; `grapevine access add NETWORK update ZONE` needs no key"
-        }
         "SOA-EDIT" | "SOA-EDIT-API" | "SOA-EDIT-DNSUPDATE" | "API-RECTIFY" => "every edit raises the serial",
         "AXFR-MASTER-TSIG" | "AXFR-SOURCE" | "IXFR" => "`grapevine zone mirror` configures secondary zones",
         "NSEC3PARAM" | "NSEC3NARROW" | "PRESIGNED" | "PUBLISH-CDS" | "PUBLISH-CDNSKEY" => "see `grapevine dnssec`",
-        _ => "this server has ALLOW-AXFR-FROM, TSIG-ALLOW-AXFR, TSIG-ALLOW-DNSUPDATE, and kinds that begin with X-",
+        _ => {
+            "this server has ALLOW-AXFR-FROM, ALLOW-DNSUPDATE-FROM, TSIG-ALLOW-AXFR, TSIG-ALLOW-DNSUPDATE, and kinds \
+              that begin with X-"
+        }
     }
 }

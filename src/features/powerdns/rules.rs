@@ -1,6 +1,6 @@
 //! The metadata that stands for access rules. The rules are the only state, so changes by other means show up here too.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::http::{HeaderMap, StatusCode};
 use tokio::sync::MutexGuard;
@@ -11,11 +11,11 @@ use super::settings::KeptSettings;
 use super::state::PowerDnsFeature;
 use crate::access::{AccessRule, Rule};
 use crate::admin::{ApiError, Caller, Needs};
-use crate::cluster_state::{ClusterSnapshot, EntryChange, RuleKind, granted_rules};
+use crate::cluster_state::{ClusterSnapshot, EntryChange, RuleKind, UPDATE_KEYS, UPDATE_NETWORKS, granted_rules};
 use crate::net::network;
 use crate::node::Part;
 use crate::replica::{has_notes, zone_notes};
-use crate::tables::{DeletedZone, Row, RowChange};
+use crate::tables::{DeletedZone, RowChange};
 use crate::zone::Name;
 
 /// The rules that a request adds and removes.
@@ -27,10 +27,32 @@ pub(super) struct RuleChanges {
 
 /// The clients of a zone's rules. Only administrators see them.
 pub(super) fn clients(kind: RuleKind, zones: &ClusterSnapshot, zone: &Name, caller: &Caller) -> Vec<String> {
-    let rules = if caller.may(Needs::Admin, None) { zones.state().decisions().rules() } else { Vec::new() };
+    let mut rules = if caller.may(Needs::Admin, None) { rules_of(kind, zones, zone) } else { Vec::new() };
+    let mut seen = BTreeSet::new();
+    rules.retain(|(client, rule)| !zones.state().decisions().is_orphaned(rule) && seen.insert(client.clone()));
+    rules.into_iter().map(|(client, _)| client).collect()
+}
+
+/// The rules of a kind for a whole zone, each after its client. A key can have a rule for each of several networks.
+fn rules_of(kind: RuleKind, zones: &ClusterSnapshot, zone: &Name) -> Vec<(String, String)> {
     let suffix = format!(" {} {zone}", kind.action);
-    let clients = rules.iter().filter_map(|rule| rule.strip_suffix(&suffix));
-    clients.filter(|client| network(client).is_none() == kind.has_keys).map(str::to_owned).collect()
+    let with_client = |text: String| Some((client_of(kind, &text.parse().ok()?)?, text));
+    zones
+        .state()
+        .decisions()
+        .rules()
+        .into_iter()
+        .filter(|rule| rule.ends_with(&suffix))
+        .filter_map(with_client)
+        .collect()
+}
+
+/// The value that stands for a rule in a kind of metadata.
+fn client_of(kind: RuleKind, rule: &AccessRule) -> Option<String> {
+    match rule.key() {
+        Some(key) => kind.has_keys.then(|| key.to_string()),
+        None => Some(rule.network().filter(|_| !kind.has_keys)?.to_string()),
+    }
 }
 
 impl PowerDnsFeature {
@@ -49,17 +71,46 @@ impl PowerDnsFeature {
         let rule = |value: &String| {
             kind.rule(zone, value).filter(is_usable).ok_or_else(|| match kind.has_keys {
                 true => refusal(format!("A TSIG key with the name '{value}' does not exist")),
-                false => refusal(format!("{} takes addresses and networks here, not '{value}'", kind.name)),
+                false => not_a_network(kind.name, value),
             })
         };
-        let mut added = values.iter().map(rule).collect::<Result<Vec<_>, _>>()?;
-        kept.deleted_generations
-            .insert(kind.name.to_owned(), last_deletion(&zones, zone).map_or(0, |it| it.generation));
+        let wanted = values.iter().map(|value| Ok(client_of(kind, &rule(value)?).unwrap_or_default()));
+        let wanted = wanted.collect::<Result<Vec<String>, ApiError>>()?;
+        let last_deletion = zones.state().tables().with_prefix::<DeletedZone>(&format!("{zone} ")).pop();
+        kept.deleted_generations.insert(kind.name.to_owned(), last_deletion.map_or(0, |it| it.generation));
         kept.set_metadata(kind.name, values)?;
-        let old = clients(kind, &zones, zone, caller).into_iter().filter_map(|client| kind.rule(zone, &client));
-        let mut old = BTreeSet::from_iter(old.map(|rule| rule.to_string()));
-        added.retain(|rule| !old.remove(&rule.to_string()));
-        Ok(RuleChanges { added, removed: old.into_iter().collect() })
+        // A client that stays keeps its rules, which can be narrower than new ones.
+        let (staying, removed): (Vec<_>, Vec<_>) =
+            rules_of(kind, &zones, zone).into_iter().partition(|(client, _)| wanted.contains(client));
+        let new = values.iter().zip(&wanted).filter(|(_, client)| staying.iter().all(|(it, _)| it != *client));
+        let added = new.flat_map(|(value, _)| kind.rules(zone, value, &kept.metadata)).collect();
+        Ok(RuleChanges { added, removed: removed.into_iter().map(|(_, rule)| rule).collect() })
+    }
+
+    /// Checks and notes the networks from which keys may update a zone. They replace those in the rules of all its keys.
+    pub(super) fn plan_update_networks(
+        &self,
+        zone: &Name,
+        values: &[String],
+        kept: &mut KeptSettings,
+        caller: &Caller,
+    ) -> Result<RuleChanges, ApiError> {
+        self.permissions.check_right(caller, Needs::Admin, None)?;
+        if let Some(value) = values.iter().find(|value| network(value).is_none()) {
+            return Err(not_a_network(UPDATE_NETWORKS, value));
+        }
+        let zones = self.cluster.zones.load();
+        // Tools also delete metadata that is not set, which must not restrict the keys.
+        if values.is_empty() && !kept.metadata.contains_key(UPDATE_NETWORKS) {
+            return Ok(RuleChanges::default());
+        }
+        kept.set_metadata(UPDATE_NETWORKS, values)?;
+        let keys = clients(UPDATE_KEYS, &zones, zone, caller);
+        let wanted = Vec::from_iter(keys.iter().flat_map(|key| UPDATE_KEYS.rules(zone, key, &kept.metadata)));
+        let mut wanted = BTreeMap::from_iter(wanted.into_iter().map(|rule| (rule.to_string(), rule)));
+        let old = rules_of(UPDATE_KEYS, &zones, zone).into_iter().map(|(_, rule)| rule);
+        let removed = old.filter(|rule| wanted.remove(rule).is_none()).collect();
+        Ok(RuleChanges { added: wanted.into_values().collect(), removed })
     }
 
     /// The removal of the rules that this API has added for a zone. As in PowerDNS, a later zone with its name must not inherit them.
@@ -102,29 +153,27 @@ impl PowerDnsFeature {
     }
 }
 
-fn last_deletion<'z>(zones: &'z ClusterSnapshot, zone: &Name) -> Option<Row<'z, DeletedZone>> {
-    zones.state().tables().with_prefix::<DeletedZone>(&format!("{zone} ")).pop()
+fn not_a_network(kind: &str, value: &str) -> ApiError {
+    refusal(format!("{kind} takes addresses and networks here, not '{value}'"))
 }
 
 /// The notices about rules that were added concurrently with the deletion of their zone.
 pub(super) fn orphaned_rules(zones: &ClusterSnapshot) -> BTreeSet<String> {
     let notice = |rule: &String| {
         let zone = rule.parse::<AccessRule>().ok()?.zone()?.clone();
-        let text = if zones.is_vacant(&zone) {
-            format!(
+        if zones.is_vacant(&zone) {
+            let text = format!(
                 "the deleted zone {zone} still has access rules from the PowerDNS API, which were set concurrently; \
                  see `grapevine access list`, and remove them"
-            )
-        } else {
-            let replaced = last_deletion(zones, &zone).filter(|it| !it.is_restored)?;
-            let generations = KeptSettings::read(zones, &zone).deleted_generations;
-            generations.into_values().find(|known| *known < replaced.generation)?;
+            );
+            return granted_rules(&zone, &zone_notes(zones, &zone)).contains(rule).then_some(text);
+        }
+        zones.state().decisions().is_orphaned(rule).then(|| {
             format!(
-                "{zone} has inherited access rules that the PowerDNS API set for a deleted zone with its name; remove \
-                 them, or confirm them by setting the metadata again"
+                "{zone} ignores access rules that the PowerDNS API set for a deleted zone with its name; remove them, or \
+                 confirm them by setting the metadata again"
             )
-        };
-        granted_rules(&zone, &zone_notes(zones, &zone)).contains(rule).then_some(text)
+        })
     };
     let rules = if has_notes(zones) { zones.state().decisions().rules() } else { Vec::new() };
     rules.iter().filter_map(notice).collect()

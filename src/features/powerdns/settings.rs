@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::comments::MAX_ACCOUNT;
 use super::forms::{or_default, refusal};
 use crate::admin::ApiError;
+use crate::cluster_state::RULE_KINDS;
 use crate::replica::{ZoneNote, zone_notes};
 use crate::secondary::MirroredZone;
 use crate::zone::{Name, ZoneSet};
@@ -63,10 +64,26 @@ pub(super) struct PowerSettings {
 }
 
 impl KeptSettings {
-    /// Concurrent changes leave several versions, of which the last applies.
+    /// Concurrent changes leave several versions, of which the last applies. The rules of the others exist too, so their
+    /// values stay: without them, they would count as manual rules.
     pub(super) fn read(zones: &ZoneSet, origin: &Name) -> KeptSettings {
         let versions = zone_notes(zones, origin);
-        versions.iter().rev().find_map(|note| serde_json::from_str(&note.text).ok()).unwrap_or_default()
+        let mut versions =
+            versions.iter().rev().filter_map(|note| serde_json::from_str::<KeptSettings>(&note.text).ok());
+        let mut kept = versions.next().unwrap_or_default();
+        for other in versions {
+            for (kind, values) in
+                other.metadata.into_iter().filter(|(kind, _)| RULE_KINDS.iter().any(|it| it.name == kind))
+            {
+                if let Some(&generation) = other.deleted_generations.get(&kind) {
+                    let known = kept.deleted_generations.entry(kind.clone()).or_insert(generation);
+                    *known = generation.min(*known);
+                }
+                let own = kept.metadata.entry(kind).or_default();
+                own.extend(Vec::from_iter(values.into_iter().filter(|value| !own.contains(value))));
+            }
+        }
+        kept
     }
 
     /// Replaces the values of a kind of metadata.

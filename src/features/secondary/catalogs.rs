@@ -5,14 +5,13 @@
 //! node that deletes a zone removes it at once. Other records stay, such as the properties `group` and `coo`, which users add.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
 use super::properties::{parts_of, removed_properties, undone_deletion};
-use crate::access::{ClientAction, Requester};
+use crate::access::ClientAction;
 use crate::admin::ApiError;
 use crate::cluster::Cluster;
 use crate::cluster::jobs::{Job, Owner};
@@ -146,9 +145,7 @@ type Members = BTreeMap<Name, Name>;
 fn members_by_part(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZones) -> BTreeMap<Name, Members> {
     let access = zones.state().decisions().access();
     // Its holder gets no other zones.
-    let reader = access
-        .is_for_one_key(origin)
-        .then(|| Requester { key: Some(origin.clone()), address: Ipv4Addr::UNSPECIFIED.into() });
+    let reader = access.catalog_reader(origin);
     let is_listed = |zone: &&Arc<Zone>| {
         let origin = zone.origin().without_view();
         let is_served = !zone.is_overlay() || !zone.inherits_soa() && zones.get(&origin).is_none();

@@ -10,7 +10,7 @@ use super::notices::long_silent;
 use super::state::{Ctx, SecondaryFeature};
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller, parse_base_origin, read};
-use crate::cluster_state::EntryChange;
+use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::features::alias::zone_remarks;
 use crate::host::unix_time;
 use crate::inquiry::FailingSecondaries;
@@ -27,10 +27,16 @@ const MAX_FAILURES: usize = 1000;
 pub struct MirrorRequest {
     /// Their addresses, with ports if they are not 53.
     pub primaries: Vec<String>,
-    /// The name of the TSIG key for transfers.
+    /// The name of the TSIG key for transfers. Without it, an existing secondary zone keeps its key.
     pub key: Option<Name>,
-    /// Whether the zone is a catalog (RFC 9432), whose member zones become secondary zones too.
+    /// Stop using a TSIG key.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub no_key: bool,
+    /// Treat the zone as a catalog (RFC 9432), whose member zones become secondary zones too. An existing catalog stays one.
     pub catalog: bool,
+    /// Stop treating the zone as a catalog.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub no_catalog: bool,
 }
 
 /// A secondary zone.
@@ -59,12 +65,26 @@ pub(crate) async fn mirror(
     body: Bytes,
 ) -> Result<Json<()>, ApiError> {
     let (origin, request): (Name, MirrorRequest) = (parse_base_origin(&origin)?, read(&body)?);
-    let key = request.key.map(|key| format!(" key={key}")).unwrap_or_default();
-    let catalog = if request.catalog { " catalog" } else { "" };
-    let text = format!("{origin} {}{key}{catalog}", request.primaries.join(","));
-    let invalid = |error: MirroredZoneError| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string());
-    let mirror = text.parse().map_err(invalid)?;
+    let invalid = |message: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message);
+    if request.no_key && request.key.is_some() || request.no_catalog && request.catalog {
+        return Err(invalid("no_key excludes key, and no_catalog excludes catalog".to_owned()));
+    }
+    let text = format!("{origin} {}", request.primaries.join(","));
+    let mut mirror: MirroredZone = text.parse().map_err(|error: MirroredZoneError| invalid(error.to_string()))?;
+    let before = configuration_of(&shared.cluster.zones.load(), &origin);
+    let (key, is_catalog) = before.map_or_default(|before| (before.key, before.is_catalog));
+    mirror.key = request.key.or(key).filter(|_| !request.no_key);
+    mirror.is_catalog = (request.catalog || is_catalog) && !request.no_catalog;
     shared.transactions.commit_config(&caller, EntryChange::Follow(mirror), None).await.map(|_| Json(()))
+}
+
+/// The configuration of a secondary zone: its own, also if a merge has left it without primaries, or that of its catalog.
+fn configuration_of(zones: &ClusterSnapshot, origin: &Name) -> Option<MirroredZone> {
+    let own = zones.state().tables().unchecked(&origin.to_string());
+    if own.is_some() || !zones.state().decisions().mirrors().any(|mirror| mirror.is_catalog) {
+        return own;
+    }
+    all_mirrored_zones(zones).into_iter().find(|member| member.origin == *origin)
 }
 
 /// The command that configures a secondary zone with its primaries.

@@ -161,7 +161,7 @@ impl Notifier {
             (served.state().decisions().access(), Requester { key: key.clone(), address: secondary.ip() });
         let rule = access.rule_for(&requester, ClientAction::Transfer, &origin);
         // The key of `zone publish` is for the published zones only.
-        let is_limited = key.as_ref().is_some_and(|key| access.is_for_one_key(key));
+        let is_limited = key.as_ref().is_some_and(|key| access.catalog_reader(key).is_some());
         let is_listed = || self.settings.borrow().allow_transfer.iter().any(|it| it.contains(&secondary.ip()));
         if rule.is_none() && (is_limited || access.private.contains(&origin) && !is_name_server && !is_listed()) {
             return false;

@@ -31,6 +31,7 @@ mod overridden_rules;
 mod partitions;
 mod powerdns;
 mod private_zones;
+mod protections;
 mod records;
 mod rotation;
 mod shadowed;

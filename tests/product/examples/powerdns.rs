@@ -27,10 +27,6 @@ fn the_deletion_of_a_zone_logs_its_warnings() {
     assert!(node.log().lines().any(|line| line.contains("has a warning") && line.contains("inside")), "{}", node.log());
 }
 
-fn has_inherited(node: &Node) -> bool {
-    node.ctl(&["status"]).said().contains("has inherited")
-}
-
 fn apex() -> Vec<String> {
     ["SOA ns. host. 2027010100 60 60 600 60", "NS ns."].map(|it| format!("{ORIGIN}. 60 {it}")).into()
 }
@@ -103,20 +99,41 @@ fn only_a_restored_zone_inherits_a_transfer_rule_that_was_concurrent_with_a_dele
 }
 
 #[test]
-fn status_reports_a_transfer_rule_that_was_concurrent_with_the_replacement_of_its_zone() {
-    for (creation, is_reported) in [("zone add example.test", true), ("undo", false)] {
+fn a_transfer_rule_that_was_concurrent_with_the_replacement_of_its_zone_permits_nothing_until_it_is_set_again() {
+    for (creation, is_ignored) in [("zone add example.test", true), ("undo", false)] {
         let cluster = Cluster::start(2);
         let grant = |node: &Node| set_metadata(node, "ALLOW-AXFR-FROM", "10.0.0.0/16");
         cluster.apart(|side, node| match side {
             0 => grant(node),
             _ => drop(node.run_all(&format!("zone remove example.test --yes\n{creation}"))),
         });
-        let has_notice = || has_inherited(&cluster.nodes[0]);
+        let has_notice = || cluster.nodes[0].ctl(&["status"]).said().contains("ignores access rules");
+        let refusals =
+            || cluster.running().filter(|node| node.ask("10.0.0.1", ORIGIN, "AXFR").rcode == "REFUSED").count();
+        assert_eq!(refusals(), if is_ignored { 2 } else { 0 });
         cluster.nodes[0].run("tsig add updater");
         set_metadata(&cluster.nodes[0], "TSIG-ALLOW-DNSUPDATE", "updater");
-        assert_eq!(has_notice(), is_reported);
+        cluster.nodes[1].kill();
+        cluster.nodes[1].start();
+        assert_eq!((has_notice(), refusals()), (is_ignored, if is_ignored { 2 } else { 0 }));
         grant(&cluster.nodes[0]);
-        until("the notice to end", || !has_notice());
+        until("the rule to apply", || !has_notice() && refusals() == 0);
+    }
+}
+
+#[test]
+fn later_metadata_does_not_revive_a_transfer_rule_of_a_replaced_zone() {
+    for (kind, value) in [("X-Note", "other"), ("ALLOW-AXFR-FROM", "10.9.0.0/16")] {
+        let cluster = Cluster::start(2);
+        cluster.apart(|side, node| match side {
+            0 => set_metadata(node, "ALLOW-AXFR-FROM", "10.0.0.0/16"),
+            _ => {
+                node.run_all("zone remove example.test --yes\nzone add example.test");
+                set_metadata(node, "X-Note", "new");
+            }
+        });
+        set_metadata(&cluster.nodes[1], kind, value);
+        assert_eq!(cluster.nodes[1].ask("10.0.0.1", ORIGIN, "AXFR").rcode, "REFUSED", "{kind}");
     }
 }
 

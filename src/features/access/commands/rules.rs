@@ -23,7 +23,8 @@ pub(crate) enum AccessCommand {
 }
 
 const EXAMPLES: &str = "\
-CLIENT is a TSIG key name or a network, ACTION is query, update, transfer or notify, and ZONE is a zone or `all`.
+CLIENT is a TSIG key name, a network, or NETWORK#KEY to require both.
+ACTION is query, update, transfer or notify, and ZONE is a zone or `all`.
 Query rules apply to private zones; their CLIENT can also be `resolver`, for all clients that may use the resolver.
 For updates, NAMES is a name, `*.NAME` for all names below it, `LABEL.*` for all names that begin with a label,
 `self` for the name of the key, or `all`.

@@ -7,7 +7,7 @@ use crate::zone::Name;
 /// Adds a secondary zone; without arguments, lists the secondary zones
 ///
 /// All nodes serve the zone with the content and the serial of its primary. `grapevine zone adopt` makes this cluster
-/// its primary.
+/// its primary. For an existing secondary zone, the command replaces the primaries, and keeps the other options.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneMirrorArgs {
     /// The zone
@@ -19,9 +19,15 @@ pub(crate) struct ZoneMirrorArgs {
     /// The zone is a catalog zone (RFC 9432): add its member zones as secondary zones too
     #[arg(long)]
     catalog: bool,
+    /// Stop treating the zone as a catalog zone; its member zones stay, and are no longer refreshed
+    #[arg(long, conflicts_with = "catalog", requires = "origin")]
+    no_catalog: bool,
     /// The TSIG key for transfers
     #[arg(long, value_name = "NAME")]
     key: Option<Name>,
+    /// Stop using a TSIG key, and accept unsigned transfers
+    #[arg(long, conflicts_with = "key", requires = "origin")]
+    no_key: bool,
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
@@ -31,7 +37,9 @@ pub(crate) struct ZoneMirrorArgs {
 pub(crate) fn run(args: &ZoneMirrorArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
     if let Some(origin) = &args.origin {
-        let request = MirrorRequest { primaries: args.primaries.clone(), key: args.key.clone(), catalog: args.catalog };
+        let ZoneMirrorArgs { no_key, catalog, no_catalog, .. } = *args;
+        let (primaries, key) = (args.primaries.clone(), args.key.clone());
+        let request = MirrorRequest { primaries, key, no_key, catalog, no_catalog };
         ask(client.send(MIRROR.with(&request).of(origin)))?;
         print(&format!("{origin} is a secondary zone; `grapevine zone mirror` shows its state\n"))?;
         return Ok(Exit::Ok);

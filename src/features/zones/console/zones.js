@@ -41,7 +41,7 @@ async function createZone({ name, servers = "", primaries, key }) {
   const url = `/v1/zones/${segment(origin)}`;
   async function request() {
     if (!primaries) return post(`${url}/declare`, { content, only_create: true, wait: "all" });
-    // For an existing secondary zone, the request would replace its primaries and its TSIG key.
+    // For an existing secondary zone, the request would replace its primaries.
     const known = /** @type {MirrorReport[]} */ (await get("/v1/mirrors"));
     if (known.some((it) => it.origin === origin)) throw new Error(`The zone ${plain(origin)} already exists.`);
     const keys = /** @type {SharedKey[]} */ (await get("/v1/tsig"));

@@ -1,0 +1,55 @@
+//! The addresses from which requests reach a view of BIND. The view's access rules count only for those.
+
+use std::collections::BTreeMap;
+
+use ipnet::IpNet;
+
+use super::clients::acls_of;
+use super::match_clients::{ANY, MatchClients, first_matched};
+use super::syntax::Statement;
+use crate::access::AccessRule;
+use crate::zone::Name;
+
+/// See the module.
+pub(super) struct ViewReach<'s> {
+    statements: &'s [Statement],
+    view: &'s Statement,
+    /// The views that take their clients first.
+    earlier: Vec<&'s Statement>,
+    /// The networks for unsigned requests, and for each key so far.
+    known: BTreeMap<Option<Name>, Vec<IpNet>>,
+}
+
+impl<'s> ViewReach<'s> {
+    pub(super) fn new(statements: &'s [Statement], view: &'s Statement, earlier: Vec<&'s Statement>) -> ViewReach<'s> {
+        ViewReach { statements, view, earlier, known: BTreeMap::new() }
+    }
+
+    /// The networks from which a request with this key reaches the view. There are none if a list cannot be converted.
+    fn networks(&mut self, key: Option<&Name>) -> &[IpNet] {
+        let clients =
+            |view: &Statement| MatchClients::of_signed(view.block(), &acls_of(self.statements, view.block()), key).ok();
+        let matched = || {
+            let earlier: Option<Vec<_>> = self.earlier.iter().copied().map(clients).collect();
+            Some(first_matched(&clients(self.view)?, &earlier?))
+        };
+        self.known.entry(key.cloned()).or_insert_with(|| matched().unwrap_or_default())
+    }
+
+    /// A rule of the view, for those of its clients that reach the view with this key or without one.
+    pub(super) fn restrict(&mut self, rule: &AccessRule, key: Option<&Name>) -> Vec<AccessRule> {
+        let reach = self.networks(key);
+        let is_anywhere = reach.len() == ANY.len() && reach.iter().all(|network| network.prefix_len() == 0);
+        let common = |network: &IpNet| match rule.network() {
+            Some(allowed) if network.contains(&allowed) => Some(allowed),
+            allowed => allowed.is_none_or(|allowed| allowed.contains(network)).then_some(*network),
+        };
+        let networks =
+            if is_anywhere { vec![rule.network()] } else { reach.iter().filter_map(common).map(Some).collect() };
+        let restricted = |network| match key {
+            Some(key) => Some(rule.for_key(key, network)),
+            None => rule.for_view(network, None),
+        };
+        networks.into_iter().filter_map(restricted).collect()
+    }
+}
