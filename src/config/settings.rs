@@ -77,7 +77,7 @@ settings! {
     TCP_IDLE_TIMEOUT "dns.tcp.idle-timeout" live []: "The time without a query after which a connection is closed.";
     TCP_WRITE_TIMEOUT "dns.tcp.write-timeout" live []: "The time that a client may take to read a part of a response.";
     RRL_RATE "dns.rrl.rate" live []: "Response rate limiting (RRL): UDP responses per second to one network, or 0 for no limit. Clients with a valid cookie are exempt.";
-    RRL_LARGE_RATE "dns.rrl.large-rate" live []: "Large UDP responses per second to one network: signed denials, and those of more than 512 bytes. Further ones are truncated. 0 means no limit, and is the default if `rate` is explicitly set to 0.";
+    RRL_LARGE_RATE "dns.rrl.large-rate" live []: "Large UDP responses per second to one network: signed denials, and those of more than 512 bytes. Further ones are shortened or truncated. 0 means no limit, and is the default if `rate` is explicitly set to 0.";
     RRL_SLIP "dns.rrl.slip" live []: "Every Nth response above the limit is sent truncated instead of dropped, so that real clients retry over TCP; 0 for none.";
     RRL_WINDOW "dns.rrl.window" live []: "How long a network stays limited after a flood.";
     RRL_IPV4_PREFIX "dns.rrl.ipv4-prefix" live []: "The prefix length of an IPv4 network.";

@@ -6,7 +6,8 @@
 //! client repeats its query over TCP. A client with a valid cookie is not limited at all (`answer` does that).
 //!
 //! An amplification attack through this server queries for large responses. So each network has a second account for
-//! those, whose limit is on by default. Beyond it, nothing is dropped: the client is told to use TCP.
+//! those, whose limit is on by default. Beyond it, nothing is dropped: a response loses its optional records, or
+//! the client is told to use TCP.
 //!
 //! An account is one word: the time at which all responses so far would be due at the allowed rate (the virtual
 //! scheduling algorithm, GCRA, of ITU-T I.371). Up to a second's worth of responses can be sent at once. Withheld
@@ -22,7 +23,9 @@ use ipnet::IpNet;
 use siphasher::sip::SipHasher13;
 use tokio::time::Instant;
 
+use super::frames::HEADER;
 use crate::answer::Limited;
+use crate::zone::skip_name;
 
 /// The lines of the table, a power of two. With eight accounts in each line, the table has 65,536 networks in half a
 /// mebibyte.
@@ -154,6 +157,14 @@ impl RateLimiter {
 #[inline]
 pub(super) fn is_large(response: &[u8]) -> bool {
     response.len() > LARGE || matches!(response, [_, _, flags, _, _, _, 0, 0, 0, 4..=u8::MAX, ..] if flags & 0x04 != 0)
+}
+
+/// The same query with an EDNS buffer size that permits no large response. `None` if no OPT record follows its question.
+pub(super) fn with_small_buffer(query: &[u8]) -> Option<Vec<u8>> {
+    let (mut query, after_question) = (query.to_vec(), skip_name(query, HEADER)? + 4);
+    let [0, 0, 41, high, low, ..] = query.get_mut(after_question..)? else { return None };
+    [*high, *low] = (LARGE as u16).to_be_bytes();
+    Some(query)
 }
 
 /// The microseconds for one response at this rate, or 0 for no limit.

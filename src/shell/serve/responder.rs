@@ -20,7 +20,7 @@ use super::networks::Networks;
 use super::origin::AnswerOrigin;
 use super::outside::{OutsidePath, OwnSources, blocked_by};
 use super::query_log::{QueryLog, question};
-use super::rate_limit::{RateLimiter, is_large};
+use super::rate_limit::{RateLimiter, is_large, with_small_buffer};
 use super::refused_networks::{RefusedNetworks, is_refusal};
 use super::served_versions::ServedVersions;
 use super::updates::Updates;
@@ -307,7 +307,7 @@ impl Responder {
         Some(response)
     }
 
-    /// Truncates a large UDP response if the client's network gets too many. Returns whether it did.
+    /// Shortens a large UDP response if the client's network gets too many. Returns whether it is truncated now.
     #[inline]
     pub(super) fn slip_large(
         &self,
@@ -323,11 +323,17 @@ impl Responder {
         let (context, mut slip) =
             (Context { limited: Some(Limited::Slip), ..now.context(Transport::Udp, client) }, Vec::new());
         // A client with a valid cookie is exempt.
-        let slips = matches!(self.look_up(now, query, &context, &mut slip), Outcome::Respond) && is_truncated(&slip);
-        if slips {
-            response.clone_from(&slip);
+        if !matches!(self.look_up(now, query, &context, &mut slip), Outcome::Respond) || !is_truncated(&slip) {
+            return false;
         }
-        slips
+        // Most signed answers are large only because of optional records, and need no TCP without them.
+        let (context, mut small) = (Context { limited: None, ..context }, Vec::new());
+        let fits = with_small_buffer(query)
+            .is_some_and(|query| matches!(self.look_up(now, &query, &context, &mut small), Outcome::Respond))
+            && !is_truncated(&small)
+            && !is_large(&small);
+        response.clone_from(if fits { &small } else { &slip });
+        !fits
     }
 
     /// Completes a response with the answer about a name outside the node's zones. Before, it has the part from them. Returns the

@@ -467,5 +467,6 @@ fn large_answers_to_one_network_are_few_and_small_ones_are_not() {
         // On a slow machine the queries take longer, and more of them are within the limit of 100 a second.
         assert!((100..=100 * (seconds + 1)).contains(&whole), "{name}: {whole} whole answers in {seconds} s");
     }
+    // This answer is large only with its optional records.
     assert_eq!(flood(1, "www", 1).0, QUERIES);
 }
