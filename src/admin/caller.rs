@@ -267,13 +267,13 @@ impl Caller {
     /// Whether the client may read the records of a zone, also earlier ones.
     pub(crate) fn may_read(&self, zones: &ClusterSnapshot, zone: &Name) -> bool {
         let is_named =
-            || self.names(zone) && !zones.kind_of(zone).is_managed() && zones.kind_of(zone) != ZoneKind::Catalog;
+            || self.names(zones, zone) && !zones.kind_of(zone).is_managed() && zones.kind_of(zone) != ZoneKind::Catalog;
         !self.is_public_reader || zones.allows(zone, ZoneOperation::ReadPublicly) || is_named()
     }
 
     /// Whether the client may know that a zone exists.
     pub(crate) fn may_list(&self, zones: &ClusterSnapshot, zone: &Name) -> bool {
-        !self.is_public_reader || zones.allows(zone, ZoneOperation::ListPublicly) || self.names(zone)
+        !self.is_public_reader || zones.allows(zone, ZoneOperation::ListPublicly) || self.names(zones, zone)
     }
 
     /// The zones whose records the client may read, in no particular order.
@@ -281,9 +281,11 @@ impl Caller {
         zones.of_kinds(ZoneKind::is_zone).filter(|zone| self.may_read(zones, zone.origin()))
     }
 
-    /// Whether the caller's scope for records names a zone.
-    fn names(&self, zone: &Name) -> bool {
-        self.records.as_ref().is_some_and(|rights| rights.scope.zones().contains(zone))
+    /// Whether the caller's scope for records names a zone. A scope for all zones names the private ones too.
+    fn names(&self, zones: &ClusterSnapshot, zone: &Name) -> bool {
+        let is_private = || !zone.has_view() && zones.state().private().contains(zone);
+        let named = self.records.as_ref().map(|rights| rights.scope.zones());
+        named.is_some_and(|named| named.contains(zone) || named.is_empty() && is_private())
     }
 
     /// A change of a zone as the client may see it.

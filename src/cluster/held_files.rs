@@ -11,9 +11,8 @@ pub(crate) fn shown_held(
     HeldOn { node, mut held }: HeldOn,
 ) -> Option<HeldOn> {
     if caller.is_public_reader() {
-        // An ignored file has no origin, and can be in the directory of a view, also of a removed one.
-        let may_be_private = held.origin.is_root() || zones.overlays_of(&held.origin).next().is_some();
-        if !caller.may_list(zones, &held.origin) || may_be_private && zones.get(&held.origin).is_none() {
+        // A file without a zone can be that of a private zone, or be in the directory of a view, also of a removed one.
+        if !caller.may_list(zones, &held.origin) || zones.get(&held.origin).is_none() {
             return None;
         }
         let other_views = zones.views().names().iter().filter(|view| held.origin.view().as_ref() != Some(view));

@@ -52,6 +52,12 @@ impl Names<'_> {
         labels("zone", parent.map_or(zone, |parent| parent.to_string()))
     }
 
+    /// Whether the counter of a zone is on the page, under its name or in the total.
+    fn may_count(self, zone: &str) -> bool {
+        let Names::Listed(may_list) = self else { return true };
+        zone.parse().is_ok_and(|zone| may_list(&zone))
+    }
+
     fn gauges(self, page: &mut String, gauges: impl IntoIterator<Item = Gauge>) {
         for it in gauges {
             let it = if matches!(self, Names::Hidden) { it.without_labels() } else { it };
@@ -218,7 +224,7 @@ fn answers(page: &mut String, counts: &AnswerCounts, names: Names<'_>) {
     }
     head(page, "zone_answers_total", "Answers by zone, estimated from one in 64.", "counter");
     let mut by_zone = BTreeMap::<String, u64>::new();
-    for (zone, count) in counts.by_zone() {
+    for (zone, count) in counts.by_zone().into_iter().filter(|(zone, _)| names.may_count(zone)) {
         *by_zone.entry(names.of_zone(zone)).or_default() += count;
     }
     samples(page, "zone_answers_total", by_zone);

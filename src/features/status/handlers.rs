@@ -33,6 +33,10 @@ pub(crate) async fn status(State(shared): Ctx, caller: Caller, Query(query): Que
     }
     let zones = shared.cluster.zones.load();
     status.node_status.zones.retain(|zone| caller.may_list(&zones, &zone.origin));
+    status.not_refreshed.retain(|mirror| caller.may_list(&zones, &mirror.origin));
+    if caller.is_public_reader() && !zones.state().private().is_empty() {
+        (status.node_status.problems, status.node_status.warnings) = Default::default();
+    }
     for held in [&mut status.held, &mut status.held_elsewhere] {
         *held = std::mem::take(held).into_iter().filter_map(|held| shown_held(&caller, &zones, held)).collect();
     }

@@ -33,8 +33,9 @@ impl StatusFeature {
         let ClusterFacts { health, lags, unreachable, .. } = facts;
         let zones = self.cluster.zones.load();
         // Members report their own problems as free text, which can name any zone.
-        let has_reserved =
-            !zones.views().names().is_empty() || zones.allowing(ZoneOperation::ListPublicly).count() < zones.len();
+        let has_reserved = !zones.views().names().is_empty()
+            || !zones.state().private().is_empty()
+            || zones.allowing(ZoneOperation::ListPublicly).count() < zones.len();
         let of_texts = if has_reserved { Audience::Read } else { Audience::Public };
         let of_machines = of_members(&health, of_texts, |report| &report.health.problems);
         let mut notices = Vec::from_iter(of_machines.into_iter().map(|notice| Notice { is_critical: true, ..notice }));
@@ -130,14 +131,19 @@ fn of_members(
 
 /// The overview for a caller without the scope `read`. `of_texts` is the audience of the members' own reports.
 fn for_reader(mut overview: Overview, of_texts: Audience, zones: &ClusterSnapshot, reader: &Caller) -> Overview {
+    // Only these are certain to name no private zone.
+    let is_about_member = |problem: &Problem| {
+        use Problem::{Drained, MemberDown, MemberStopped, MemberUnreachable};
+        matches!(problem, MemberDown { .. } | MemberStopped { .. } | MemberUnreachable { .. } | Drained { .. })
+    };
     let is_hidden = |notice: &mut Notice| match notice.audience {
-        Audience::Public => false,
-        Audience::Zone => !notice.subject.as_ref().is_some_and(|zone| reader.may_read(zones, zone)),
+        Audience::Public if zones.state().private().is_empty() || is_about_member(&notice.problem) => false,
+        Audience::Public | Audience::Zone => !notice.subject.as_ref().is_some_and(|zone| reader.may_read(zones, zone)),
         Audience::Read => true,
     };
     let count = overview.problems.extract_if(.., is_hidden).count();
     let text = format!(
-        "{} with members, settings, blocklists or views: a token with the scope `read` shows more",
+        "{} with members, settings, blocklists, views or zones: a token with the scope `read` shows more",
         plural(count, "problem")
     );
     overview.problems.extend((count > 0).then(|| Problem::Hidden { count }.says(text)));

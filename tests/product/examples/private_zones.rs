@@ -236,17 +236,19 @@ fn no_http_route_names_the_zone_to_anonymous_callers_even_if_they_may_read_other
     );
     node.run("record remove example.test link");
     node.save_zone("secret.test", "db A 10.66.66.66.\n");
+    node.save_zone("secret-new.test", "; grapevine: [private]\ndb A 10.66.66.66.\n");
+    node.run("settings set metrics.answers true");
     until("the problems", || {
-        ["secret-copy", "not an IPv4 address"].iter().all(|it| node.status().to_string().contains(it))
+        ["secret-copy", "secret-new", "not an IPv4 address"].iter().all(|it| node.status().to_string().contains(it))
     });
-    node.ask(STAFF, "db.secret.test", "A");
+    (0..200).for_each(|_| drop(node.ask(STAFF, "db.secret.test", "A")));
 
     let get = |token: &str, path: &str| node.http_as(token, "GET", path, "").body;
     assert!(get("", "/v1/zones").contains(ORIGIN));
     let document: Value = serde_json::from_str(&get("", "/v1/openapi.json")).expect("JSON");
     let routes = document["paths"].as_object().expect("routes").iter().filter(|(_, route)| route["get"].is_object());
     let others = ["/metrics", "/v1/events", "/api/v1/servers/localhost/zones", "/api/v1/servers/localhost/search-data"];
-    let (weak, mut leaks) = (node.run("token add ci --scope records"), Vec::new());
+    let (weak, mut leaks) = (node.run("token add ci --scope records:example.test"), Vec::new());
     for route in routes.map(|(path, _)| path.as_str()).filter(|path| !path.contains("openapi")).chain(others) {
         let parameter = route.split('/').find(|part| part.starts_with('{'));
         let paths = parameter.map_or(vec![route.to_owned(), format!("{route}?text=sec&q=*")], |it| {
@@ -259,4 +261,6 @@ fn no_http_route_names_the_zone_to_anonymous_callers_even_if_they_may_read_other
         }
     }
     assert!(leaks.is_empty(), "{leaks:#?}");
+    let for_all = node.run("token add all --scope records");
+    assert!(get(&for_all, "/v1/zones/secret.test/show").contains(MARKERS[1]));
 }
