@@ -35,7 +35,7 @@ spec:
       securityContext: { runAsNonRoot: true, runAsUser: 10053, fsGroup: 10053, seccompProfile: { type: RuntimeDefault } }
       containers:
         - name: grapevine
-          image: grapevine:0.2.0
+          image: grapevine:0.3.0
           args:
             - serve
             - --dns=0.0.0.0:5353

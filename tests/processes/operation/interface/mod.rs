@@ -1,7 +1,7 @@
 //! What scripts can use of this program, compared with what released versions offered: commands, flags, defaults, exit
 //! codes, settings, routes, fields of JSON, metrics and fields of the log.
 //!
-//! `tests/releases` has a list for each release. With `GRAPEVINE_WRITE_RELEASE=0.2.0`, the test writes that of a new one.
+//! `tests/releases` has a list for each release. With `GRAPEVINE_WRITE_RELEASE=COMMIT`, the test writes that of a new one.
 
 pub(super) mod help;
 mod inventory;
