@@ -55,7 +55,7 @@ impl PrivateImports {
         if !self.contains(origin) {
             return Ok(());
         }
-        match ask(async { Ok::<_, ClientError>(client.send(ZONE.of(&origin.without_view())).await) })? {
+        match ask(async { Ok::<_, ClientError>(client.send(ZONE.of(origin.without_view())).await) })? {
             Err(ClientError::Refused { status: 404, .. }) => make_private(client, origin),
             found => Ok(found.map(drop)?),
         }
