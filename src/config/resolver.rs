@@ -97,6 +97,7 @@ pub(super) fn read_resolver(
         anchors,
         validation,
         site: String::new(),
+        node: String::new(),
         root: RootZone {
             servers: read_root_servers(layers),
             // A file of the user's is kept up to date by the user.

@@ -37,8 +37,9 @@ pub(super) fn serve_config(config: &Config, shares: &DescriptorShares, parts: &S
     let dns = &config.dns;
     // The resolver works for clients, so it runs on their threads.
     let _entered = streams.enter();
-    let (upstream_sockets, site) = (shares.upstream, config.site.clone());
-    let settings = config.resolver.clone().map(|settings| ResolverSettings { upstream_sockets, site, ..settings });
+    let (upstream_sockets, site, node) = (shares.upstream, config.site.clone(), config.name.clone());
+    let settings =
+        config.resolver.clone().map(|settings| ResolverSettings { upstream_sockets, site, node, ..settings });
     ServeConfig {
         listeners: dns.listen.iter().map(|&address| Listener { address, shared: false }).collect(),
         udp_workers: dns.workers,

@@ -11,7 +11,7 @@ use crate::secondary::{CatalogZone, MirroredZone};
 use crate::service_address::AddressKind;
 use crate::settings::{Setting, SettingChange};
 use crate::users::{Logout, Token, User};
-use crate::validation_policy::{InheritedExemptions, NegativeAnchor, SigningUpstream};
+use crate::validation_policy::{AcceptedUpstream, InheritedExemptions, NegativeAnchor, SigningUpstream};
 use crate::view::View;
 
 pub(super) static SCHEMAS: &[Schema] = &[
@@ -40,6 +40,7 @@ pub(super) static SCHEMAS: &[Schema] = &[
     Schema::of::<SettingChange>(),
     Schema::of::<SigningKeys>(),
     Schema::of::<SigningUpstream>(),
+    Schema::of::<AcceptedUpstream>(),
     Schema::of::<Subscription>(),
     Schema::of::<Token>(),
     Schema::of::<TsigKey>(),

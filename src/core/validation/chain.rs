@@ -171,7 +171,9 @@ impl DsSet {
         let verified = named.verify_exact(rrset, now_s, &mut Budget::new(MAX_VERIFICATIONS));
         let mut verified = verified.map_err(|it| if it.problem == Problem::UnknownKey { missing } else { it })?;
         verified.period.narrow(&self.period);
-        let trust = if keys.iter().any(PublicKey::is_too_short) {
+        // A short key of another algorithm cannot be the only one that signs the zone (RFC 4035 §2.2).
+        let is_needed = |key: &PublicKey| named.keys.iter().all(|it| it.id().0 == key.id().0);
+        let trust = if keys.iter().any(|key| key.is_too_short() && is_needed(key)) {
             ZoneTrust::Unsupported
         } else {
             keys.retain(PublicKey::is_supported);

@@ -6,4 +6,4 @@ mod tables;
 
 pub use private_use::is_private_use;
 pub use rules::ValidationRules;
-pub use tables::{InheritedExemptions, NegativeAnchor, SigningUpstream};
+pub use tables::{AcceptedUpstream, InheritedExemptions, NegativeAnchor, SigningUpstream};

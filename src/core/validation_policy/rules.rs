@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::tables::{InheritedExemptions, NegativeAnchor, SigningUpstream};
+use super::tables::{AcceptedUpstream, InheritedExemptions, NegativeAnchor, SigningUpstream};
 use crate::membership::LEVEL;
 use crate::tables::{ClusterLevel, Tables};
 use crate::zone::{Name, is_wire_at_or_below};
@@ -14,6 +14,8 @@ pub struct ValidationRules {
     pub negative_anchors: BTreeSet<Name>,
     /// The ids of the upstreams that have supplied signatures.
     pub signing: BTreeSet<u64>,
+    /// The ids of the verdicts that are for one node.
+    pub accepted: BTreeSet<u64>,
     /// The exemptions from an upgrade, with sorted routes.
     pub inherited: Option<InheritedExemptions>,
     /// Whether the cluster is still at the level of the previous release, which did not validate by default.
@@ -28,6 +30,7 @@ impl ValidationRules {
         ValidationRules {
             negative_anchors: NegativeAnchor::active(tables, now_ms).map(|anchor| anchor.domain.clone()).collect(),
             signing: tables.all::<SigningUpstream>().map(|row| row.id).collect(),
+            accepted: tables.all::<AcceptedUpstream>().map(|row| row.id).collect(),
             inherited,
             has_earlier_level: ClusterLevel::of(tables).is_some_and(|level| level < LEVEL),
         }

@@ -51,6 +51,32 @@ impl Kind for SigningUpstream {
     }
 }
 
+/// An upstream whose missing signatures a user has accepted on one node. That node has its own verdict from then on: on other
+/// nodes the address can lead to another server, which still supplies them.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct AcceptedUpstream {
+    /// A hash of its address and the node's name. It is also the id of that verdict.
+    pub id: u64,
+    /// When it was last accepted, in milliseconds since 1970. So each acceptance is in the history.
+    pub at_ms: u64,
+}
+
+impl Kind for AcceptedUpstream {
+    const TABLE: &str = "accepted-upstream";
+    const NOUN: &str = "accepted upstream";
+    const ROLE: Role = Role::Managed;
+    const READ_BY: Permission = Permission::Read;
+    const FIELDS: &[Field] = &[Field::latest("id"), Field::highest("at_ms")];
+
+    fn key(&self) -> String {
+        format!("{:016x}", self.id)
+    }
+
+    fn describe(_: Option<&Self>, _: Option<&Self>) -> String {
+        "an upstream without DNSSEC signatures accepted".to_owned()
+    }
+}
+
 /// The upstreams that a cluster had before validation became the default. They stay unvalidated.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct InheritedExemptions {

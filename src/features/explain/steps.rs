@@ -144,7 +144,8 @@ pub(crate) async fn explain(
     {
         last.why.push_str(&format!(
             "; {bogus} fails DNSSEC validation. If its operator confirms that the zone is misconfigured, and not attacked, \
-             `grapevine nta add {bogus}` suspends its validation for a day"
+             `grapevine nta add {bogus}` suspends its validation for a day. An internal name needs a route for its domain \
+             in resolver.routes instead"
         ));
     }
     let cached = first_outside.zip(resolver).map(|(name, resolver)| resolver.cached(&name)).unwrap_or_default();

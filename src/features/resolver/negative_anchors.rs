@@ -53,9 +53,9 @@ pub(super) async fn add(
 ) -> Result<(Confirmation, Json<NegativeAnchor>), ApiError> {
     let AddNegativeAnchor { domain, lifetime } = read(&body)?;
     let lifetime = lifetime.as_deref().map_or(Ok(DEFAULT_LIFETIME), parse_lifetime)?;
-    if domain.is_root() || domain.has_view() || domain.as_wire().starts_with(b"\x01*") {
+    if domain.is_root() || domain.has_view() || domain.to_string().contains(['*', ':']) {
         let message =
-            format!("{domain} cannot have a negative trust anchor; name the broken domain, without a wildcard");
+            format!("{domain} cannot have a negative trust anchor; name the broken domain, not a wildcard or a URL");
         return Err(ApiError::new(StatusCode::BAD_REQUEST, message));
     }
     if shared.cluster.node_status().await.level < LEVEL {

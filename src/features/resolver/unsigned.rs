@@ -8,10 +8,11 @@ use super::state::Ctx;
 use crate::admin::api_request::{ApiRequest, post};
 use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
+use crate::host::wall_ms;
 use crate::resolver::{ACCEPT_COMMAND, MissingSignatures, Resolver, UnsignedUpstream};
 use crate::tables::{Kind, RowChange};
 use crate::transaction::{ALL_MEMBERS, Confirmation};
-use crate::validation_policy::SigningUpstream;
+use crate::validation_policy::{AcceptedUpstream, SigningUpstream};
 
 /// The upstreams that are used without validation although the settings ask for it. They need no attention.
 pub(crate) fn unvalidated_remarks(resolver: &Resolver) -> Vec<String> {
@@ -64,8 +65,13 @@ pub(super) async fn accept(State(shared): Ctx, caller: Caller) -> Result<(Confir
     let state = shared.resolver.validation();
     state.forget(|id| stopped.iter().any(|upstream| upstream.id == id));
     let stored = stopped.iter().filter(|upstream| state.rules().signing.contains(&upstream.id));
-    let rows =
-        Vec::from_iter(stored.map(|it| RowChange::discard::<SigningUpstream>(&SigningUpstream { id: it.id }.key())));
+    let rows = Vec::from_iter(stored.flat_map(|it| {
+        let verdict = SigningUpstream { id: it.id }.key();
+        [
+            RowChange::discard::<SigningUpstream>(&verdict),
+            RowChange::put(&AcceptedUpstream { id: it.own_id, at_ms: wall_ms() }),
+        ]
+    }));
     let mut confirmation = Confirmation::default();
     if !rows.is_empty() {
         confirmation = shared.transactions.commit_config(&caller, EntryChange::Rows(rows), Some(ALL_MEMBERS)).await?;

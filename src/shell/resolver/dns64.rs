@@ -16,7 +16,7 @@ use crate::zone::{Name as ZoneName, is_wire_at_or_below};
 const TTL: Ttl = Ttl::DAY;
 
 /// The name by which clients discover the prefix, and its addresses (RFC 7050 §2.2).
-const IPV4ONLY: &[u8] = b"\x08ipv4only\x04arpa\0";
+pub(super) const IPV4ONLY: &[u8] = b"\x08ipv4only\x04arpa\0";
 const IPV4ONLY_ADDRESSES: [Ipv4Addr; 2] = [Ipv4Addr::new(192, 0, 0, 170), Ipv4Addr::new(192, 0, 0, 171)];
 /// Clients notice another prefix after this time.
 const IPV4ONLY_TTL: Ttl = Ttl::from_secs(600);

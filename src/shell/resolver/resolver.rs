@@ -277,8 +277,11 @@ impl Resolver {
         if has_failed && accepts_alias && key.rtype != RecordType::CNAME.0 {
             let question = OutsideQuestion { rtype: RecordType::CNAME.0, ..key.clone() };
             let alias = Box::pin(self.ask_within(upstreams, &question, end)).await;
-            reply =
-                alias.filter(|it| it.is_usable() && has_type(it.message.for_slice().answer(), Rtype::CNAME)).or(reply);
+            reply = alias
+                .filter(|it| {
+                    it.is_usable() && !it.is_bogus() && has_type(it.message.for_slice().answer(), Rtype::CNAME)
+                })
+                .or(reply);
         }
         let answer = reply.and_then(|reply| Answer::new(&reply, &key.name));
         answer.unwrap_or_else(|| Answer::unreachable_because(upstreams.problem()))

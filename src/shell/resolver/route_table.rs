@@ -49,8 +49,10 @@ impl RouteTable {
         };
         let mut domains = HashMap::<Box<[u8]>, _>::new();
         for route in &settings.routes {
-            let of_route =
-                Arc::new(upstreams(route.domains[0].as_wire(), &route.upstreams, Purpose::Route(route_id(route))));
+            // A route for the root replaces the default upstreams, so it has none of the exemptions of routes.
+            let is_default = route.domains.iter().any(|domain| domain.is_root());
+            let purpose = if is_default { Purpose::Default } else { Purpose::Route(route_id(route)) };
+            let of_route = Arc::new(upstreams(route.domains[0].as_wire(), &route.upstreams, purpose));
             domains.extend(route.domains.iter().map(|domain| (domain.as_wire().into(), Arc::clone(&of_route))));
         }
         // Only resolvers of this network can know the names of its machines. An answer about them is never signed.

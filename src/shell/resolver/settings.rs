@@ -72,6 +72,8 @@ pub struct ResolverSettings {
     pub validation: ValidationMode,
     /// The node's site.
     pub site: String,
+    /// The node's name.
+    pub node: String,
     /// The settings for full recursion.
     pub root: RootZone,
     /// The node's encrypted service, if it has one.

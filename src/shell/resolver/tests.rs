@@ -104,6 +104,7 @@ fn settings(upstreams: &[SocketAddr]) -> ResolverSettings {
         anchors: None,
         validation: ValidationMode::Always,
         site: String::new(),
+        node: String::new(),
         encrypted: None,
         upstream_sockets: 10,
     }

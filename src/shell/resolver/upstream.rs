@@ -229,15 +229,24 @@ impl Upstream {
             validity = self.scope.check(&self.signatures, &query, &message).await;
         }
         let is_checked = validity.is_some() || self.is_root();
+        let is_filtered = matches!(validity, Some(Validity::Filtered(_)));
         let (is_authentic, invalid, message, limit) = match validity {
             None => (message.header().ad() && self.address.is_trusted(), None, message, UseLimit::default()),
             Some(Validity::Secure(checked, limit)) => (true, None, checked, limit),
             Some(Validity::Insecure(checked, limit)) => (false, None, checked, limit),
-            Some(Validity::Stripped(reason) | Validity::Bogus(reason) | Validity::Indeterminate(reason)) => {
-                (false, Some(reason), message, UseLimit::default())
-            }
+            Some(
+                Validity::Stripped(why) | Validity::Filtered(why) | Validity::Bogus(why) | Validity::Indeterminate(why),
+            ) => (false, Some(why), message, UseLimit::default()),
         };
-        Ok(UpstreamReply { message, is_authentic, is_checked, invalid, limit, upstream: Arc::clone(&self.shown) })
+        Ok(UpstreamReply {
+            message,
+            is_authentic,
+            is_checked,
+            invalid,
+            is_filtered,
+            limit,
+            upstream: Arc::clone(&self.shown),
+        })
     }
 
     async fn exchange(&self, query: &UpstreamQuery) -> Result<Message<Bytes>, Fault> {

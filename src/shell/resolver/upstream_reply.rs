@@ -21,6 +21,8 @@ pub(super) struct UpstreamReply {
     pub(super) is_checked: bool,
     /// Why the answer is invalid.
     pub(super) invalid: Option<Reason>,
+    /// Whether that seems to be because the upstream blocks the name. It is no fault of the upstream then.
+    pub(super) is_filtered: bool,
     /// How validation limits its use.
     pub(super) limit: UseLimit,
     /// The upstream, for display.
@@ -41,7 +43,7 @@ impl UpstreamReply {
 
     pub(super) fn fault(&self) -> Option<Fault> {
         match self.message.header().rcode() {
-            _ if self.invalid.is_some() => Some(Fault::Bogus),
+            _ if self.invalid.is_some() => (!self.is_filtered).then_some(Fault::Bogus),
             rcode if message_records::is_answer(rcode) => None,
             Rcode::SERVFAIL => {
                 let reason = Reason::of_upstream(&self.message).filter(|reason| !reason.text.is_empty());

@@ -24,6 +24,8 @@ use crate::zone::{Name, RecordType};
 
 /// How long an answer is used whose signatures are not yet valid, in seconds.
 const PROVISIONAL_TTL: u32 = 5;
+/// How far the clock of a signer may be ahead of a right one, in seconds.
+const SIGNER_SKEW_S: i64 = 600;
 /// The time between two queries for the witness of the clock, and how long one may take.
 const WITNESS_INTERVAL: Duration = Duration::from_secs(5);
 const WITNESS_TIME: Duration = Duration::from_secs(1);
@@ -38,8 +40,10 @@ pub(super) enum Validity {
     Secure(Message<Bytes>, UseLimit),
     /// Clients get the message without AD: a part of it is exempt or from an unsigned zone, or it is an error.
     Insecure(Message<Bytes>, UseLimit),
-    /// Signatures are absent: the answer has none, and neither has the response at which the chain of trust breaks.
+    /// The response at which the chain of trust breaks has no signatures.
     Stripped(Reason),
+    /// The upstream seems to block the name. No other upstream is asked, because that would bypass the filter.
+    Filtered(Reason),
     /// The answer is forged, expired, or from a broken zone.
     Bogus(Reason),
     /// The upstream does not respond to a query for keys.
@@ -85,7 +89,7 @@ impl Validator {
                 match self.judge(&response, &self.anchors, is_exempt).await {
                     Ok(verdict) => self.accept(&verdict, &self.anchors).await,
                     Err(failure) => match failure.problem {
-                        Problem::Stripped if !response.has_signatures() => Validity::Stripped(failure.into()),
+                        Problem::Stripped => Validity::Stripped(failure.into()),
                         Problem::Unavailable => Validity::Indeterminate(failure.into()),
                         _ => Validity::Bogus(failure.into()),
                     },
@@ -146,12 +150,13 @@ impl Validator {
     /// Applies the rule for the clock to an answer whose signatures are good and have not expired.
     async fn accept(&self, verdict: &Verdict<'_>, anchors: &Anchors) -> Validity {
         let period = &verdict.period;
-        let is_provisional = period.inception_s > unix_time_s();
+        let skew_s = if clock_check::has_been_right() { SIGNER_SKEW_S } else { 0 };
+        let is_provisional = period.inception_s > unix_time_s() + skew_s;
         if !is_provisional {
             clock_check::note_valid(period.inception_s);
         } else {
             self.ask_witness(anchors).await;
-            if clock_check::has_been_right() {
+            if clock_check::has_been_right() && period.inception_s > unix_time_s() + SIGNER_SKEW_S {
                 return Validity::Bogus(Problem::NotYetValid.of(&period.newest_signer).into());
             }
         }

@@ -12,6 +12,10 @@ const ROUTER: &str = "127.54.0.16";
 const PUBLIC_ROUTER: &str = "198.18.80.1";
 const NO_DNSSEC: &str = "127.54.0.11";
 const LIAR: &str = "127.54.0.10";
+const NO_KEYS: &str = "127.54.0.17";
+const DNS64: &str = "127.54.0.18";
+const FILTER: &str = "127.54.0.19";
+const NO_ROOT: &str = "127.54.0.20";
 /// The addresses of nodes.
 const FIRST: &str = "127.0.0.1";
 const SECOND: &str = "127.0.0.2";
@@ -132,8 +136,56 @@ fn an_upstream_that_starts_stripping_fails_on_all_nodes_until_it_is_accepted() {
     strip_signatures(&internet, false);
     let mut numbers = 0..;
     let mut new_name = || format!("n{}.good.alfa", numbers.next().expect("it is endless"));
-    until("validation", || internet.dig(FIRST, &[&new_name()]).contains(" ad;"));
-    until("the flush", || [FIRST, SECOND].iter().all(|node| verdict(&internet, node, INTERNAL) == "SERVFAIL"));
+    let before = catalog(&first);
+    for node in [FIRST, SECOND] {
+        assert_eq!(verdict(&internet, node, INTERNAL), "insecure", "the other node's verdict does not count here");
+        until("validation", || internet.dig(node, &[&new_name()]).contains(" ad;"));
+        until("the flush", || verdict(&internet, node, INTERNAL) == "SERVFAIL");
+        until("the stored verdict", || catalog(&first) != before && catalog(&first) == catalog(&second));
+    }
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn an_upstream_that_withholds_keys_or_makes_up_addresses_keeps_working() {
+    let internet = with_routers("incomplete");
+    let node = internet.node(FIRST, &["--upstream", NO_KEYS]);
+    assert_eq!(["www.good.alfa", "www.plain.alfa"].map(|name| verdict(&internet, FIRST, name)), ["insecure"; 2]);
+    assert!(output(&node, "status").contains("its answers are not validated"));
+    assert!(output(&node, &format!("settings set resolver.upstreams {DNS64}")).contains("not validated"));
+    assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "insecure");
+    assert_eq!(internet.dig(FIRST, &["+short", "www.good.alfa", "AAAA"]).trim(), "64:ff9b::1");
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn a_new_router_that_fails_the_probe_can_be_accepted() {
+    let internet = with_routers("noroot");
+    let mut node = internet.node(FIRST, &["--upstream", NO_ROOT]);
+    let before = output(&node, "zone show catalog.grapevine.invalid");
+    assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "secure");
+    until("the stored verdict", || output(&node, "zone show catalog.grapevine.invalid") != before);
+    node.terminate();
+    strip_signatures(&internet, true);
+    node.start();
+    output(&node, &offered(&internet.dig(FIRST, &["www.good.alfa"])));
+    assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "insecure");
+    assert!(output(&node, "change list").contains("without DNSSEC signatures"));
+    assert!(said(&node.ctl(&["undo", "--yes"])).contains("is validated again"));
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn no_other_upstream_resolves_a_name_that_a_filter_blocks() {
+    let internet = with_routers("filter");
+    let node = internet.node(FIRST, &[]);
+    output(&node, "settings set resolver.order given");
+    output(&node, &format!("settings set resolver.upstreams {FILTER} {UNBOUND}"));
+    // So many that an upstream with bogus answers would count as failing.
+    for number in 0..10 {
+        assert_eq!(verdict(&internet, FIRST, &format!("ads{number}.good.alfa")), "SERVFAIL");
+    }
+    assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "secure");
 }
 
 #[test]
@@ -175,6 +227,8 @@ fn only_a_route_to_a_public_address_is_validated() {
         assert_eq!(verdict(&internet, FIRST, INTERNAL), expected, "{upstream}");
     }
     assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "secure");
+    output(&node, &format!("settings add resolver.routes .={ROUTER}"));
+    assert_eq!(verdict(&internet, FIRST, EXPIRED), "SERVFAIL", "a route for the root is the default");
 
     for line in [
         "link add lan type veth peer name other",
@@ -208,8 +262,15 @@ fn a_negative_trust_anchor_applies_to_cached_answers_on_all_nodes_until_it_ends(
     output(&first, "nta add expired.alfa --for 1s");
     until("the expiry", || have("SERVFAIL"));
     assert!(output(&first, "nta list").contains("there are no"));
-    for wrong in ["add .", "add *.alfa", "add alfa --for 8d", "add alfa --for 0s", "add alfa --for soon", "remove alfa"]
-    {
+    for wrong in [
+        "add .",
+        "add *.alfa",
+        "add http://alfa/",
+        "add alfa --for 8d",
+        "add alfa --for 0s",
+        "add alfa --for soon",
+        "remove alfa",
+    ] {
         assert!(!first.ctl(&Vec::from_iter(["nta"].into_iter().chain(wrong.split(' ')))).status.success(), "{wrong}");
     }
 }

@@ -159,6 +159,8 @@ function ofRow(row) {
       return ofList(row);
     case "blocklist-refresh":
       return verb === "removed" ? undefined : ["Updated list", key];
+    case "accepted-upstream":
+      return ["Accepted", "an upstream without DNSSEC signatures"];
     case "privacy":
       return [after.is_private?.[0] ? "Made private" : "Made public", displayName(key)];
     case "irreversible":
@@ -267,7 +269,11 @@ export function isReversible(parts) {
   // An undo leaves a zone private, and reverts the rest of an import.
   const isPrivacy = (/** @type {ChangedRow} */ row) => row.table === "privacy" && parts.every(isOfConfiguration);
   const isFinal = parts.some(
-    (it) => it.is_dnssec || it.rows?.some((row) => row.table === "irreversible" || isConversion(row) || isPrivacy(row)),
+    (it) =>
+      it.is_dnssec ||
+      it.rows?.some(
+        (row) => ["irreversible", "accepted-upstream"].includes(row.table) || isConversion(row) || isPrivacy(row),
+      ),
   );
   return (
     !isFinal && parts.some((it) => it.id && !it.list && isPermitted(it) && (isByUser(it) || it.what === "deleted"))

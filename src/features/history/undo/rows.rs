@@ -13,6 +13,7 @@ use crate::secondary::{CatalogZone, MirroredZone};
 use crate::settings::SettingLog;
 use crate::tables::{Irreversible, Kind, Reversal, Role, Tables, Trouble};
 use crate::users::User;
+use crate::validation_policy::AcceptedUpstream;
 use crate::zone::Name;
 
 impl Planner<'_> {
@@ -32,6 +33,11 @@ impl Planner<'_> {
             ));
         }
         self.privacy(&tables, reversals.is_empty())?;
+        if self.rows.ids(&tables).iter().any(|id| id.schema().is::<AcceptedUpstream>()) {
+            let message = "an accepted upstream is validated again when it supplies signatures; `grapevine settings set \
+                           resolver.validate true` requires them now";
+            return Err(not_undone(message.to_owned()));
+        }
         self.check_rows_not_reverted(&reversals).await?;
         let secondaries = self.restored_secondaries(&reversals)?;
         self.settings(&rows.added(&tables)).await?;

@@ -128,7 +128,8 @@ function listFields(shape, setting, drafts) {
 function singleField({ key, label, example, options }, { json }, drafts) {
   const [value, disabled] = [drafts.of(key).value ?? String(json ?? ""), !may.administer()];
   const set = (/** @type {string | boolean} */ typed) => drafts.edit(key, (draft) => (draft.value = String(typed)));
-  if (typeof json === "boolean" && !options) return toggle(label ?? "Enabled", { checked: value === "true", disabled }, set);
+  if (typeof json === "boolean" && !options)
+    return toggle(label ?? "Enabled", { checked: value === "true", disabled }, set);
   return field(
     label ?? "Value",
     options

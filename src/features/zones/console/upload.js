@@ -81,7 +81,9 @@ export async function importZones(files, origin) {
       `This is a BIND configuration. Import it together with its zone files: ${shortList([...known.keys()])}.`,
     );
   const note = configs.length
-    ? ["TSIG keys and access rules are not imported here, and new zones are public; `grapevine zone import` imports all of that."]
+    ? [
+        "TSIG keys and access rules are not imported here, and new zones are public; `grapevine zone import` imports all of that.",
+      ]
     : [];
   let last = "";
   for (const { name, content } of zones)

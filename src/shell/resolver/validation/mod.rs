@@ -3,9 +3,11 @@
 //! ```text
 //! scope       the mode for one list of upstreams, and the exemptions of routes and private forwarders
 //! signatures  whether one upstream supplies signatures
+//! probe       the queries that show it
 //! state       the cluster's rules, and the verdicts that are not stored yet
 //! ```
 
+mod probe;
 mod scope;
 mod signatures;
 mod state;

@@ -7,7 +7,8 @@ use bytes::Bytes;
 use domain::base::Message;
 use futures_util::future::join_all;
 
-use super::signatures::{MissingSignatures, UpstreamSignatures, is_signed};
+use super::probe::is_signed;
+use super::signatures::{MissingSignatures, UpstreamSignatures};
 use super::state::ValidationState;
 use crate::rendezvous::weight;
 use crate::resolver::local::is_host_query;
@@ -211,7 +212,7 @@ impl ValidationScope {
                 continue;
             }
             let forwarders = scope.upstreams.iter().filter(|upstream| !upstream.is_root());
-            wanted.extend(forwarders.map(|upstream| (upstream.id, (upstream, scope.mode == ValidationMode::Always))));
+            wanted.extend(forwarders.map(|upstream| (upstream.id(), (upstream, scope.mode == ValidationMode::Always))));
         }
         let probes = wanted.into_values().take(MAX_PROBED).map(|(upstream, is_required)| upstream.examine(is_required));
         join_all(Vec::from_iter(probes)).await;

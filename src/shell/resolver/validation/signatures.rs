@@ -1,7 +1,6 @@
 //! Whether an upstream supplies DNSSEC signatures. Many routers strip them.
 //!
-//! The responses to clients' queries decide that where they can. Otherwise a probe for the root's SOA record does, which is
-//! always signed. The validity of a signature never matters here.
+//! A probe decides that, when the responses to clients' queries give a reason for one. The validity of a signature never matters here.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -9,31 +8,29 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use domain::base::Message;
-use domain::base::iana::{ExtendedErrorCode, Rcode, Rtype};
+use domain::base::iana::{ExtendedErrorCode, Rcode};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
+use super::probe::{Probed, is_signed, probe};
 use super::state::ValidationState;
 use crate::encryption::without_secrets;
 use crate::rendezvous::weight;
-use crate::resolver::message_records::{has_type, is_answer};
+use crate::resolver::message_records::{addresses, is_answer};
 use crate::resolver::reason::Reason;
 use crate::resolver::settings::{ResolverSettings, UpstreamAddress, UpstreamProtocol};
 use crate::resolver::transport::UpstreamTransport;
-use crate::resolver::upstream_query::UpstreamQuery;
 use crate::resolver::validator::{Validator, Validity};
 use crate::validation_policy::is_private_use;
-use crate::zone::{Name, RecordType};
+use crate::zone::Name;
 
 /// The command that accepts an upstream that has stopped supplying signatures.
 pub const ACCEPT_COMMAND: &str = "grapevine upstream accept-unsigned";
 
-/// How long the response to a probe may take.
-const PROBE_TIME: Duration = Duration::from_secs(2);
-/// How long unsigned answers wait for a probe. Resolvers have the root in their caches, so it takes one round trip.
-const PROBE_WAIT: Duration = Duration::from_millis(100);
+/// How long unsigned answers wait for a probe. Resolvers have the root in their caches, so it takes two round trips.
+const PROBE_WAIT: Duration = Duration::from_millis(250);
 /// The pause between probes while answers contradict the verdict.
 const SHORT_PAUSE: Duration = Duration::from_secs(1);
 /// The pause between probes that decide nothing.
@@ -55,20 +52,12 @@ pub enum MissingSignatures {
 pub struct UnsignedUpstream {
     /// Its id in the tables.
     pub id: u64,
+    /// The id that it has on this node once it is accepted.
+    pub own_id: u64,
     /// Its address, for display.
     pub address: String,
     /// The consequence.
     pub missing: MissingSignatures,
-}
-
-/// The result of a probe.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Probed {
-    Signed,
-    /// The response has no signature, or is a refusal.
-    Unsigned,
-    /// There is no response, or it is SERVFAIL.
-    Undecided,
 }
 
 /// The start of a probe, and its result once it has ended.
@@ -77,7 +66,10 @@ type Probe = (Instant, watch::Receiver<Option<Probed>>);
 /// The validator and the verdict for one address. All routes to it share them.
 #[derive(Debug)]
 pub(in crate::resolver) struct UpstreamSignatures {
-    pub(super) id: u64,
+    shared_id: u64,
+    /// See [`crate::validation_policy::AcceptedUpstream`].
+    own_id: u64,
+    has_own_dns64: bool,
     pub(super) address: UpstreamAddress,
     transport: UpstreamTransport,
     validator: Option<Validator>,
@@ -97,10 +89,24 @@ impl UpstreamSignatures {
         state: Arc<ValidationState>,
     ) -> UpstreamSignatures {
         // At another site, a private address is another server.
-        let id = weight(&address.to_string(), if address.is_private() { &settings.site } else { "" });
-        let validator = Validator::new(settings.anchors.as_ref(), transport.clone());
-        let ((missing, last_probe), runtime) = (Default::default(), Handle::current());
-        UpstreamSignatures { id, address: address.clone(), transport, validator, state, missing, last_probe, runtime }
+        let shared_id = weight(&address.to_string(), if address.is_private() { &settings.site } else { "" });
+        UpstreamSignatures {
+            shared_id,
+            own_id: weight(&shared_id.to_string(), &settings.node),
+            has_own_dns64: settings.dns64.is_some(),
+            address: address.clone(),
+            validator: Validator::new(settings.anchors.as_ref(), transport.clone()),
+            transport,
+            state,
+            missing: Mutex::default(),
+            last_probe: Mutex::default(),
+            runtime: Handle::current(),
+        }
+    }
+
+    /// The id of its verdict.
+    pub(super) fn id(&self) -> u64 {
+        if self.state.rules().accepted.contains(&self.own_id) { self.own_id } else { self.shared_id }
     }
 
     pub(super) fn is_root(&self) -> bool {
@@ -108,7 +114,7 @@ impl UpstreamSignatures {
     }
 
     pub(super) fn has_supplied_any(&self) -> bool {
-        self.state.has_supplied_signatures(self.id)
+        self.state.has_supplied_signatures(self.id())
     }
 
     pub(super) fn needs_checking_disabled(&self) -> bool {
@@ -136,7 +142,8 @@ impl UpstreamSignatures {
         }
         // A server can sign its own zones, and still get all others without signatures.
         if is_signed(response) && !self.state.is_exempt(name) {
-            if self.probe().await != Probed::Unsigned {
+            let is_due = |probed, age| age >= if probed == Probed::Incomplete { LONG_PAUSE } else { SHORT_PAUSE };
+            if matches!(result_of(self.probe_if(is_due).1).await, Probed::Signed | Probed::Undecided) {
                 self.note_signatures();
             }
         // A resolver that knows DNSSEC copies the DO bit (RFC 3225 §3).
@@ -157,24 +164,38 @@ impl UpstreamSignatures {
             _ if self.is_root() => {}
             Validity::Secure(..) => self.note_signatures(),
             Validity::Insecure(..) => {}
-            // The signatures of single names are missing after an attack, or in a broken zone.
-            _ if is_signed(response) || self.probe().await != Probed::Unsigned => {}
-            _ => return Some(Validity::Stripped(self.note_stripping(is_required))),
+            Validity::Bogus(_) if is_signed(response) => {}
+            _ => return Some(self.diagnose(validity, response, is_required).await),
         }
         Some(validity)
+    }
+
+    /// Finds out why signatures or keys are absent. Those of single names are missing after an attack, or in a broken zone.
+    async fn diagnose(self: &Arc<Self>, validity: Validity, response: &Message<Bytes>, is_required: bool) -> Validity {
+        let strips = match self.probe().await {
+            Probed::Incomplete => true,
+            Probed::Unsigned => !is_signed(response),
+            Probed::Undecided => !is_signed(response) && matches!(validity, Validity::Stripped(_)),
+            Probed::Signed => false,
+        };
+        match validity {
+            _ if strips => Validity::Stripped(self.note_stripping(is_required)),
+            Validity::Stripped(reason) | Validity::Bogus(reason) if is_block(response) => Validity::Filtered(reason),
+            other => other,
+        }
     }
 
     /// Probes the upstream, and records the result.
     pub(super) async fn examine(self: &Arc<Self>, is_required: bool) {
         match result_of(self.probe_if(|_, _| true).1).await {
-            Probed::Unsigned if is_required || self.has_supplied_any() => drop(self.note_stripping(is_required)),
-            Probed::Unsigned => self.note_unvalidated(),
             Probed::Signed | Probed::Undecided => {}
+            _ if is_required || self.has_supplied_any() => drop(self.note_stripping(is_required)),
+            Probed::Unsigned | Probed::Incomplete => self.note_unvalidated(),
         }
     }
 
     fn note_signatures(&self) {
-        self.state.learn(self.id);
+        self.state.learn(self.id());
         self.missing.lock().take_if(|missing| *missing != MissingSignatures::Unvalidated);
     }
 
@@ -216,7 +237,7 @@ impl UpstreamSignatures {
         let missing = (*self.missing.lock())?;
         let is_outdated = missing == MissingSignatures::Unvalidated && self.has_supplied_any();
         let address = without_secrets(&self.address.to_string());
-        (!is_outdated).then_some(UnsignedUpstream { id: self.id, address, missing })
+        (!is_outdated).then_some(UnsignedUpstream { id: self.id(), own_id: self.own_id, address, missing })
     }
 
     /// The result of a recent probe, or of a new one.
@@ -237,15 +258,11 @@ impl UpstreamSignatures {
     }
 
     async fn send_probe(&self) -> Probed {
-        let query = UpstreamQuery { checking_disabled: true, ..UpstreamQuery::new(&[0], RecordType::SOA) };
-        match timeout(PROBE_TIME, self.transport.ask(&query)).await {
-            Ok(Ok(response)) if is_signed(&response) => {
-                self.note_signatures();
-                Probed::Signed
-            }
-            Ok(Ok(response)) if response.header().rcode() != Rcode::SERVFAIL => Probed::Unsigned,
-            _ => Probed::Undecided,
+        let probed = probe(&self.transport, self.has_own_dns64).await;
+        if probed == Probed::Signed {
+            self.note_signatures();
         }
+        probed
     }
 }
 
@@ -253,9 +270,10 @@ async fn result_of(mut result: watch::Receiver<Option<Probed>>) -> Probed {
     result.wait_for(Option::is_some).await.ok().and_then(|probed| *probed).unwrap_or(Probed::Undecided)
 }
 
-/// Whether a response has signatures. Those that the query asks for by type pass servers without DNSSEC too.
-pub(super) fn is_signed(response: &Message<Bytes>) -> bool {
+/// Whether a response is one that filters give for a blocked name.
+fn is_block(response: &Message<Bytes>) -> bool {
     let message = response.for_slice();
-    let is_asked = message.sole_question().is_ok_and(|it| matches!(it.qtype(), Rtype::RRSIG | Rtype::ANY));
-    !is_asked && has_type(message.answer(), Rtype::RRSIG) || has_type(message.authority(), Rtype::RRSIG)
+    let is_empty = response.header().rcode() == Rcode::NXDOMAIN || response.header_counts().ancount() == 0;
+    let is_null = || message.answer().is_ok_and(|section| addresses(section).any(|it| it.is_unspecified()));
+    !is_signed(response) && (is_empty || is_null() || Reason::of_upstream(response).is_some_and(|it| it.is_filter()))
 }

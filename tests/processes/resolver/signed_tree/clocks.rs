@@ -137,3 +137,10 @@ fn full_recursion_accepts_signatures_that_are_not_yet_valid_until_the_clock_has_
     assert_eq!(ask(&node, "www.ntp.").error, Some(ExtendedErrorCode::SIGNATURE_NOT_YET_VALID));
     assert_eq!(ask(&node, "www.expired.").error, Some(ExtendedErrorCode::SIGNATURE_EXPIRED));
 }
+
+#[test]
+fn the_clock_of_a_signer_may_be_minutes_ahead() {
+    let tree = Tree::start(&[Zone::new("."), Zone::new("good."), Zone::new("ahead.").valid(400, DAY)]);
+    let node = tree.node("node", &tree.forwarder.to_string(), "tls");
+    assert_eq!(["www.good.", "www.ahead."].map(|name| ask(&node, name).word()), ["secure"; 2]);
+}
