@@ -43,7 +43,8 @@ impl Transactions {
                 return needs_editor("the creation");
             };
             let (compared_with, of, text) = (Some(served.edited_version()), rights.clone(), declare.content.clone());
-            let content = blocking(move || Box::new(of.own_part(&served, &text))).await?;
+            let mut content = blocking(move || Box::new(of.own_part(&served, &text))).await?;
+            content.is_marked_private = declare.content.is_marked_private;
             let parts = vec![Part::Declare(Declare { content, compared_with, ..declare.clone() })];
             let trial = Transaction { parts, dry_run: true, source: source.clone() };
             let computed = self.submit_guarded(caller, trial.clone(), None).await?;

@@ -133,16 +133,24 @@ fn an_upstream_that_starts_stripping_fails_on_all_nodes_until_it_is_accepted() {
     until("the end of the warning", || !output(&first, "status").contains(&command));
 
     // Signatures end the acceptance, also for cached answers.
-    strip_signatures(&internet, false);
     let mut numbers = 0..;
-    let mut new_name = || format!("n{}.good.alfa", numbers.next().expect("it is endless"));
+    let mut await_validation = |node| {
+        strip_signatures(&internet, false);
+        until("validation", || {
+            internet.dig(node, &[&format!("n{}.good.alfa", numbers.next().expect("it is endless"))]);
+            verdict(&internet, node, INTERNAL) == "SERVFAIL"
+        });
+    };
+    second.terminate();
     let before = catalog(&first);
-    for node in [FIRST, SECOND] {
-        assert_eq!(verdict(&internet, node, INTERNAL), "insecure", "the other node's verdict does not count here");
-        until("validation", || internet.dig(node, &[&new_name()]).contains(" ad;"));
-        until("the flush", || verdict(&internet, node, INTERNAL) == "SERVFAIL");
-        until("the stored verdict", || catalog(&first) != before && catalog(&first) == catalog(&second));
-    }
+    await_validation(FIRST);
+    until("the stored verdict", || catalog(&first) != before);
+    // The node that has accepted the upstream needs signatures of its own.
+    strip_signatures(&internet, true);
+    second.start();
+    until("the other node's verdict", || catalog(&first) == catalog(&second));
+    assert_eq!(verdict(&internet, SECOND, INTERNAL), "insecure");
+    await_validation(SECOND);
 }
 
 #[test]

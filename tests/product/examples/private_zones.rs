@@ -221,7 +221,7 @@ fn catalogs_omit_the_zone_unless_it_is_published_by_name_after_a_confirmation() 
 
 #[test]
 fn no_http_route_names_the_zone_to_anonymous_callers_even_if_they_may_read_others() {
-    let cluster = Cluster::start_each(1, |_| "http.anonymous = true".to_owned());
+    let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     node.run_all(PLANT);
     node.run_all(

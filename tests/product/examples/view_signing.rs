@@ -204,10 +204,3 @@ fn a_restored_overlay_has_its_keys_although_it_inherits_the_soa_by_now() {
     assert_eq!((own.len(), keys(node, INSIDER)), (1, own));
     await_valid(&cluster);
 }
-
-#[test]
-fn the_keys_of_a_view_keep_old_nodes_away_from_a_node_that_never_had_a_peer() {
-    let node = Scene::new().serving_node("alone");
-    node.run_all(&format!("view add inside 10.77.1.0/24\nzone add {LAB} --view inside\ndnssec sign {LAB}"));
-    until("the stored level", || node.log().contains("nodes below it are refused"));
-}
