@@ -16,7 +16,7 @@ mod tsig_key;
 pub use credential::{Credential, CredentialKind, CredentialUse, RefusalReason, RefusedAttempts};
 pub use limits::{NotCovered, RecordLimits, within};
 pub(crate) use pending_revocations::bounded;
-pub use privacy::{ZonePrivacy, marked_but_public};
+pub use privacy::ZonePrivacy;
 pub use revocation::{CredentialId, EndedSessions, Removal, Revocations};
 pub use rule::{AccessRule, ClientAction, Requester, Rule, RuleError};
 pub use rules::{Access, MissingRule, PermittedUpdate};

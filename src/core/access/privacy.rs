@@ -55,11 +55,3 @@ impl Kind for ZonePrivacy {
         after.map(|row| format!("{} is now {}", row.origin, state(row))).unwrap_or_default()
     }
 }
-
-/// Why a text that says "private" is refused for a public zone. Only `zone set` checks that no other server keeps answering for it.
-pub fn marked_but_public(origin: &Name) -> String {
-    format!(
-        "the text says `[private]`, but the zone {origin} is public; run `grapevine zone set {origin} private`, or remove that \
-         comment"
-    )
-}

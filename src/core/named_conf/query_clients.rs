@@ -50,7 +50,7 @@ impl QueryClients {
         self
     }
 
-    /// Whether they have all addresses.
+    /// Whether the clients include all addresses.
     pub(super) fn are_all(&self) -> bool {
         IpNet::aggregate(&self.networks).iter().filter(|network| network.prefix_len() == 0).count() == 2
     }

@@ -84,7 +84,7 @@ fn the_golden_datagrams() {
         Unreached { from: here(), peers: vec![here()] },
     });
     golden.bytes("a datagram with an Extension", &extension_datagram(&Extension::Census(census)));
-    golden.bytes("a refusal", &refusal_datagram());
+    golden.bytes("a refusal, which has the level 9", &refusal_datagram());
     golden.bytes("a datagram of membership", &membership_datagram(b"payload"));
     golden.bytes("a datagram with Gossip", &gossip_datagram(&gossip));
     golden.bytes("a datagram with a Confirmation", &confirmation_datagram(&asked));

@@ -43,6 +43,7 @@ mod policy_reach;
 mod privacy;
 mod readiness;
 mod recent_roots;
+mod remembered_privacy;
 mod renames;
 mod shared_membership;
 mod show;

@@ -6,26 +6,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::remembered_privacy::RememberedPrivacy;
 use super::state::NodeState;
 use super::{Command, CommandError, Part};
-use crate::access::{ZonePrivacy, marked_but_public};
+use crate::access::ZonePrivacy;
 use crate::cluster_state::EntryChange;
-use crate::zone::{Name, Zone};
-
-/// The private zones whose rows do not say so yet.
-#[derive(Debug)]
-pub(super) struct RememberedPrivacy {
-    pub(super) origins: Arc<BTreeSet<Name>>,
-    /// Those that overrule a row that says "public": it is from a restored backup, or from an earlier zone of that name.
-    newer: BTreeSet<Name>,
-}
-
-impl RememberedPrivacy {
-    pub(super) fn new(origins: BTreeSet<Name>, is_restored: bool) -> RememberedPrivacy {
-        let newer = if is_restored { origins.clone() } else { BTreeSet::new() };
-        RememberedPrivacy { origins: Arc::new(origins), newer }
-    }
-}
+use crate::zone::{Name, Zone, marked_but_public};
 
 impl NodeState {
     /// Forgets the remembered zones whose rows decide by now.

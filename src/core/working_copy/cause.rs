@@ -1,9 +1,8 @@
 //! The reasons why a file is held, with messages that say what to do.
 
 use super::TextHash;
-use crate::access::marked_but_public;
 use crate::master::{Diagnostic, Level, PRIVATE_LINE};
-use crate::zone::Name;
+use crate::zone::{Name, marked_but_public};
 
 /// The reason why a zone cannot be written into its file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

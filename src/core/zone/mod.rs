@@ -78,7 +78,7 @@ pub use nsec3_chain::nsec3_hash;
 pub use observations::{OBSERVATION_PREFIX, is_observation_mark};
 pub use overlay::ADDRESS_FAMILY;
 pub use prerequisite::Prerequisite;
-pub use private_zones::PrivateZones;
+pub use private_zones::{PrivateZones, marked_but_public};
 pub use probe::{CertificateCheck, CheckSyntaxError, Probe, ProbeProtocol};
 pub use rdata::RdataError;
 pub use record::{Class, Rdata, Record, RecordKey};

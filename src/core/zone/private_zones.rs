@@ -64,3 +64,11 @@ impl PrivateZones {
         self.remembered = Arc::clone(origins);
     }
 }
+
+/// Why a text that says "private" is refused for a public zone. Only `zone set` checks that no other server keeps answering for it.
+pub fn marked_but_public(origin: &Name) -> String {
+    format!(
+        "the text says `[private]`, but the zone {origin} is public; run `grapevine zone set {origin} private`, or remove that \
+         comment"
+    )
+}

@@ -112,7 +112,9 @@ fn the_golden_backup() {
         let backup = Backup::read(&path).expect("a backup");
         let restored = tempfile::tempdir().expect("a directory");
         backup.restore(restored.path()).expect("it is restored");
-        let (mut store, saved) = Store::open(restored.path()).expect("a store");
+        let (mut store, mut saved) = Store::open(restored.path()).expect("a store");
+        let has_mark = bytes.windows(9).any(|key| key == rows::META_VALIDATES.as_bytes());
+        assert_eq!(std::mem::take(&mut saved.predates_validation), !has_mark);
         let history =
             store.history(&HistoryQuery { set: None, zone: None, older_than: None, limit: 9 }).expect("a history");
         // The formats differ: the golden backup has format 4.
