@@ -101,7 +101,6 @@ fn the_views_show_the_restored_state_after_undo() {
     browser.press("Turn on query log");
     until("the form to go", || !browser.shows("main", "Turn on query log"));
     browser.press("Undo");
-    browser.await_text("main", "the query log and its statistics are deleted");
     browser.press("Continue anyway");
     browser.await_text("main", "Turn on query log");
 

@@ -157,11 +157,13 @@ fn an_upstream_that_starts_stripping_fails_on_all_nodes_until_it_is_accepted() {
 #[ignore = "needs root: makes a network namespace"]
 fn an_upstream_that_withholds_keys_or_makes_up_addresses_keeps_working() {
     let internet = with_routers("incomplete");
-    let node = internet.node(FIRST, &["--upstream", NO_KEYS]);
-    assert_eq!(["www.good.alfa", "www.plain.alfa"].map(|name| verdict(&internet, FIRST, name)), ["insecure"; 2]);
+    let node = internet.node(FIRST, &[]);
+    output(&node, &format!("settings set resolver.upstreams {NO_KEYS}"));
+    // The AD bit is that of the upstream, which runs on the same machine.
+    assert_eq!(["www.good.alfa", "www.plain.alfa"].map(|name| verdict(&internet, FIRST, name)), ["secure", "insecure"]);
     assert!(output(&node, "status").contains("its answers are not validated"));
     assert!(output(&node, &format!("settings set resolver.upstreams {DNS64}")).contains("not validated"));
-    assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "insecure");
+    assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "secure");
     assert_eq!(internet.dig(FIRST, &["+short", "www.good.alfa", "AAAA"]).trim(), "64:ff9b::1");
 }
 

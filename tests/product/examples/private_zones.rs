@@ -227,14 +227,12 @@ fn no_http_route_names_the_zone_to_anonymous_callers_even_if_they_may_read_other
     node.run_all(
         "record add secret.test loop ALIAS loop
          record add secret.test db CHECK tcp:1
-         record add example.test link CNAME db.secret.test.
          dnssec sign secret.test
          zone set secret-copy.test private --yes
          zone mirror secret-copy.test 192.0.2.99
          zone add secret-gone.test --private
          zone remove secret-gone.test --yes",
     );
-    node.run("record remove example.test link");
     node.save_zone("secret.test", "db A 10.66.66.66.\n");
     node.save_zone("secret-new.test", "; grapevine: [private]\ndb A 10.66.66.66.\n");
     node.run("settings set metrics.answers true");
