@@ -12,7 +12,7 @@ use super::limits::{NotCovered, RecordLimits, within};
 use super::rule::{AccessRule, ClientAction, Requester};
 use super::tsig_key::TsigKey;
 use crate::update::sign_request;
-use crate::zone::{Change, Name, PrivateZones, RecordType, ViewName, Zone};
+use crate::zone::{Change, Name, Prerequisite, PrivateZones, RecordType, ViewName, Zone};
 
 /// The keys and the rules at one moment. The maps are persistent, so a changed copy is cheap.
 #[derive(Clone, Debug, Default)]
@@ -117,10 +117,11 @@ impl Access {
         catalogs.find(|key| self.rules_of(Some(key), Some(zone)).any(is_transfer))
     }
 
-    /// Whether a client may learn about a name from the prerequisites of its update: it may query the zone, or update the name.
-    pub fn may_test(&self, requester: &Requester, zone: &Name, name: &Name) -> bool {
-        let key = requester.key.as_ref();
+    /// Whether a client may learn the result of a prerequisite: it may query the zone or update the name, or it tests the SOA record.
+    pub fn may_test(&self, requester: &Requester, zone: &Name, prerequisite: &Prerequisite) -> bool {
+        let (key, name) = (requester.key.as_ref(), prerequisite.name());
         name == zone
+            && matches!(prerequisite, Prerequisite::NameInUse(_) | Prerequisite::RrsetExists(_, RecordType::SOA))
             || self.may_query(zone, key, requester.address, &|| false)
             || self.covering(requester, ClientAction::Update, zone).any(|rule| rule.records().covers_name(key, name))
     }

@@ -545,11 +545,11 @@ impl WorkingCopy {
         let version = version.map(|zone| Arc::new(zone.clone())).or(served);
         version.iter().filter(|zone| text.marker == Some(marker_of(zone))).for_each(|zone| file.shows(zone));
         let shown = is_kept_changed.then_some(FileEffect::Shown);
-        [FileEffect::Accepted, FileEffect::Outdated]
-            .into_iter()
-            .chain(shown)
-            .chain(self.compare_shared(saved.origin()))
-            .collect()
+        // A text that only drops the line of a private zone makes no new version, which would show its drift.
+        let origin = saved.origin();
+        let compared =
+            if self.private.contains(origin) { self.look_for_drift(origin) } else { self.compare_shared(origin) };
+        [FileEffect::Accepted, FileEffect::Outdated].into_iter().chain(shown).chain(compared).collect()
     }
 
     fn unchanged(&mut self, origin: &Name) -> Vec<FileEffect> {

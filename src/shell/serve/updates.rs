@@ -225,7 +225,7 @@ impl Updates {
                     (Rcode::REFUSED, missing.to_string())
                 }
             })?;
-        if let Some(hidden) = prerequisites.iter().find(|it| !access.may_test(requester, &zone, it.name())) {
+        if let Some(hidden) = prerequisites.iter().find(|it| !access.may_test(requester, &zone, it)) {
             return Err((
                 Rcode::REFUSED,
                 format!("{zone} is private, and no rule lets this client test {}", hidden.name()),

@@ -189,13 +189,17 @@ fn a_new_router_that_fails_the_probe_can_be_accepted() {
 fn no_other_upstream_resolves_a_name_that_a_filter_blocks() {
     let internet = with_routers("filter");
     let node = internet.node(FIRST, &[]);
-    output(&node, "settings set resolver.order given");
-    output(&node, &format!("settings set resolver.upstreams {FILTER} {UNBOUND}"));
+    output(&node, &format!("settings set resolver.upstreams {FILTER}"));
+    output(&node, &format!("settings set resolver.fallback {UNBOUND}"));
     // So many that an upstream with bogus answers would count as failing.
     for number in 0..10 {
         assert_eq!(verdict(&internet, FIRST, &format!("ads{number}.good.alfa")), "SERVFAIL");
     }
     assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "secure");
+    // The address of a block page looks like a forgery.
+    output(&node, "settings set resolver.order given");
+    output(&node, &format!("settings set resolver.upstreams {LIAR} {UNBOUND}"));
+    assert_eq!(verdict(&internet, FIRST, "www.good.bravo"), "SERVFAIL");
 }
 
 #[test]

@@ -73,12 +73,13 @@ fn a_key_allows_queries_and_nsupdate_finds_the_zone_with_its_key() {
 
     // Prerequisites tell nothing about the names that the key may not update.
     command(&node, "access remove dhcp update example.test\naccess add dhcp update example.test pc.example.test");
-    let outcomes = ["pc", "www", "absent"].map(|name| {
-        let update = format!("prereq yxdomain {name}.example.test\nupdate add pc.example.test 60 A 10.0.0.7");
+    let outcomes = ["yxdomain pc.", "yxdomain www.", "yxdomain absent.", "yxrrset "].map(|test| {
+        let rtype = if test.starts_with("yxrrset") { "NS" } else { "" };
+        let update = format!("prereq {test}example.test {rtype}\nupdate add pc.example.test 60 A 10.0.0.7");
         fs::write(&script, format!("{server}\nlocal {OUTSIDE}\n{update}\nsend\n")).expect("the directory is ours");
         said(&run("nsupdate", &["-y", key("dhcp"), text(&script)])).contains("REFUSED")
     });
-    assert_eq!(outcomes, [false, true, true]);
+    assert_eq!(outcomes, [false, true, true, true]);
 }
 
 #[test]
@@ -109,4 +110,20 @@ fn secondaries_are_notified_only_of_the_zones_that_they_may_know() {
             count += usize::from(zone == "example.test.");
         }
     }
+}
+
+#[test]
+fn the_status_lists_a_declared_file_that_loses_the_line_of_its_private_zone() {
+    let scene = Scene::new();
+    let directory = scene.path("git");
+    let file = directory.join(format!("{ORIGIN}.zone"));
+    fs::create_dir(&directory).expect("the directory is ours");
+    fs::write(&file, format!("; grapevine: [private]\n{ZONE}")).expect("the directory is ours");
+    let mut node = scene.node("one").flag("--declared", directory.display());
+    node.start();
+    until("a healthy node", || node.ctl(&["status", "--check"]).status.success());
+    assert_refused(&node, OUTSIDE);
+    fs::write(&file, ZONE).expect("the directory is ours");
+    until("the drift", || node.status().to_string().contains("begin the file with"));
+    assert_refused(&node, OUTSIDE);
 }

@@ -20,7 +20,7 @@ use crate::encryption::without_secrets;
 use crate::rendezvous::weight;
 use crate::resolver::message_records::{addresses, is_answer};
 use crate::resolver::reason::Reason;
-use crate::resolver::settings::{ResolverSettings, UpstreamAddress, UpstreamProtocol};
+use crate::resolver::settings::{ResolverSettings, UpstreamAddress, UpstreamOrder, UpstreamProtocol};
 use crate::resolver::transport::UpstreamTransport;
 use crate::resolver::validator::{Validator, Validity};
 use crate::validation_policy::is_private_use;
@@ -70,6 +70,8 @@ pub(in crate::resolver) struct UpstreamSignatures {
     /// See [`crate::validation_policy::AcceptedUpstream`].
     own_id: u64,
     has_own_dns64: bool,
+    /// Whether the order is given. Then the upstream can be a filter whose blocks have any form, such as the address of a block page.
+    has_precedence: bool,
     pub(super) address: UpstreamAddress,
     transport: UpstreamTransport,
     validator: Option<Validator>,
@@ -94,6 +96,7 @@ impl UpstreamSignatures {
             shared_id,
             own_id: weight(&shared_id.to_string(), &settings.node),
             has_own_dns64: settings.dns64.is_some(),
+            has_precedence: settings.order == UpstreamOrder::Given,
             address: address.clone(),
             validator: Validator::new(settings.anchors.as_ref(), transport.clone()),
             transport,
@@ -178,9 +181,10 @@ impl UpstreamSignatures {
             Probed::Undecided => !is_signed(response) && matches!(validity, Validity::Stripped(_)),
             Probed::Signed => false,
         };
+        let is_filtered = !is_signed(response) && (self.has_precedence || is_block(response));
         match validity {
             _ if strips => Validity::Stripped(self.note_stripping(is_required)),
-            Validity::Stripped(reason) | Validity::Bogus(reason) if is_block(response) => Validity::Filtered(reason),
+            Validity::Stripped(reason) | Validity::Bogus(reason) if is_filtered => Validity::Filtered(reason),
             other => other,
         }
     }
@@ -275,5 +279,5 @@ fn is_block(response: &Message<Bytes>) -> bool {
     let message = response.for_slice();
     let is_empty = response.header().rcode() == Rcode::NXDOMAIN || response.header_counts().ancount() == 0;
     let is_null = || message.answer().is_ok_and(|section| addresses(section).any(|it| it.is_unspecified()));
-    !is_signed(response) && (is_empty || is_null() || Reason::of_upstream(response).is_some_and(|it| it.is_filter()))
+    is_empty || is_null() || Reason::of_upstream(response).is_some_and(|it| it.is_filter())
 }
