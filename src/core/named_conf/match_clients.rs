@@ -18,8 +18,6 @@ pub(super) struct MatchClients {
     pub(super) networks: BTreeMap<IpNet, (usize, bool)>,
     /// Each key with whether it is included.
     pub(super) keys: BTreeMap<Name, bool>,
-    /// Whether a key follows an excluded network, and so is not accepted from all addresses.
-    pub(super) excludes_before_keys: bool,
     /// The key of the requests that `networks` is about. Where the list names it, it matches any address.
     signer: Option<Name>,
 }
@@ -52,9 +50,14 @@ impl MatchClients {
         clients
     }
 
-    /// The clients that a list certainly includes, and its elements that cannot be converted.
-    pub(super) fn at_least(list: &[Statement], acls: &Acls<'_>) -> (MatchClients, BTreeSet<String>) {
-        let (mut found, mut unknown) = (MatchClients::default(), BTreeSet::new());
+    /// The clients that a list certainly includes if they sign with this key, and its elements that cannot be converted.
+    pub(super) fn at_least(
+        list: &[Statement],
+        acls: &Acls<'_>,
+        key: Option<&Name>,
+    ) -> (MatchClients, BTreeSet<String>) {
+        let (mut found, mut unknown) =
+            (MatchClients { signer: key.cloned(), ..MatchClients::default() }, BTreeSet::new());
         for element in list.chunks(1) {
             let Err(what) = found.add_list(element, acls, 0) else { continue };
             unknown.insert(what);
@@ -87,8 +90,8 @@ impl MatchClients {
         matching.min().is_some_and(|(_, is_included)| *is_included)
     }
 
-    fn has_exclusion(&self) -> bool {
-        self.networks.values().any(|(_, is_included)| !is_included)
+    pub(super) fn included_keys(&self) -> impl Iterator<Item = &Name> {
+        self.keys.iter().filter(|(_, is_included)| **is_included).map(|(key, _)| key)
     }
 
     fn add(&mut self, networks: &[&str], is_included: bool) {
@@ -120,7 +123,6 @@ impl MatchClients {
                 (["any"], _) => self.add(ANY, is_included),
                 (["localhost"], _) => self.add(&["127.0.0.1", "::1"], is_included),
                 (["key", name], _) => {
-                    self.excludes_before_keys |= self.has_exclusion();
                     let name: Name = name.parse().map_err(|_| words.join(" "))?;
                     if self.signer.as_ref() == Some(&name) {
                         self.add(ANY, is_included);
@@ -142,8 +144,7 @@ impl MatchClients {
                 self.add(&[&part.to_string()], is_included);
             }
         }
-        self.excludes_before_keys |= inner.excludes_before_keys || !inner.keys.is_empty() && self.has_exclusion();
-        for (key, _) in inner.keys.iter().filter(|(_, is_listed)| **is_listed) {
+        for key in inner.included_keys() {
             self.keys.entry(key.clone()).or_insert(is_included);
         }
     }
@@ -156,8 +157,20 @@ pub(super) fn first_matched(own: &MatchClients, earlier: &[MatchClients]) -> Vec
     IpNet::aggregate(&parts.collect())
 }
 
+/// The addresses that are in both lists of networks.
+pub(super) fn common(some: &[IpNet], others: &[IpNet]) -> Vec<IpNet> {
+    let within = |part: &&IpNet, list: &[IpNet]| list.iter().any(|whole| whole.contains(*part));
+    let parts = some.iter().filter(|it| within(it, others)).chain(others.iter().filter(|it| within(it, some)));
+    IpNet::aggregate(&parts.copied().collect())
+}
+
+/// Whether aggregated networks are all addresses.
+pub(super) fn are_all_addresses(networks: &[IpNet]) -> bool {
+    networks.len() == ANY.len() && networks.iter().all(|network| network.prefix_len() == 0)
+}
+
 /// The [`uniform_parts`] of all addresses.
-pub(super) fn all_parts(listed: &BTreeSet<IpNet>) -> impl Iterator<Item = IpNet> {
+fn all_parts(listed: &BTreeSet<IpNet>) -> impl Iterator<Item = IpNet> {
     ANY.iter().filter_map(|text| network(text)).flat_map(|all| uniform_parts(all, listed))
 }
 

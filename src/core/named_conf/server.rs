@@ -26,8 +26,6 @@ pub struct BindServer {
     pub left_out: Vec<LeftOut>,
     /// The view that the zones come from, if it is not for all clients.
     pub restricted_view: Option<String>,
-    /// The clients of that view, if they can be converted.
-    pub(super) view_clients: Option<MatchClients>,
 }
 
 /// Why a configuration was not read.
@@ -72,7 +70,7 @@ impl BindServer {
         let clients = MatchClients::of_view(of_view, &acls).ok();
         let is_for_all = clients.as_ref().is_some_and(|clients| MatchClients::all().are_within(clients));
         let restricted_view = view.filter(|_| !is_for_all).and_then(|view| view.word(1)).map(str::to_owned);
-        let (view_clients, clients) = (clients.clone(), clients.unwrap_or_else(MatchClients::all));
+        let clients = clients.unwrap_or_else(MatchClients::all);
         let mut left_out = LeftOuts::default();
         let (mut zones, mut found) = (Vec::new(), Vec::new());
         for zone in statements.iter().chain(of_view).filter(|statement| is_internet(statement, "zone")) {
@@ -138,25 +136,12 @@ impl BindServer {
             zones,
             left_out: left_out.found,
             restricted_view,
-            view_clients,
         })
     }
 
     /// Takes the zones of the view as zones for all clients. Those that `allow-query` limits to the view's clients stay restricted.
     pub(super) fn for_all_clients(mut self) -> BindServer {
         self.zones.iter_mut().for_each(|zone| zone.is_restricted |= !zone.clients.are_all());
-        self
-    }
-
-    /// Restricts the zones to the clients of their view, which is not imported.
-    pub(super) fn with_private_view(mut self) -> BindServer {
-        for zone in self.zones.iter_mut().filter(|_| self.restricted_view.is_some()) {
-            zone.is_restricted = true;
-            zone.clients = match &self.view_clients {
-                Some(view) => std::mem::take(&mut zone.clients).in_last_of(&[view]),
-                None => QueryClients::unknown("the clients of its view"),
-            };
-        }
         self
     }
 }

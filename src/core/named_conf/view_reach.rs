@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ipnet::IpNet;
 
 use super::clients::acls_of;
-use super::match_clients::{ANY, MatchClients, first_matched};
+use super::match_clients::{MatchClients, are_all_addresses, common, first_matched};
 use super::syntax::Statement;
 use crate::access::AccessRule;
 use crate::zone::Name;
@@ -26,7 +26,7 @@ impl<'s> ViewReach<'s> {
     }
 
     /// The networks from which a request with this key reaches the view. There are none if a list cannot be converted.
-    fn networks(&mut self, key: Option<&Name>) -> &[IpNet] {
+    pub(super) fn networks(&mut self, key: Option<&Name>) -> &[IpNet] {
         let clients =
             |view: &Statement| MatchClients::of_signed(view.block(), &acls_of(self.statements, view.block()), key).ok();
         let matched = || {
@@ -39,13 +39,11 @@ impl<'s> ViewReach<'s> {
     /// A rule of the view, for those of its clients that reach the view with this key or without one.
     pub(super) fn restrict(&mut self, rule: &AccessRule, key: Option<&Name>) -> Vec<AccessRule> {
         let reach = self.networks(key);
-        let is_anywhere = reach.len() == ANY.len() && reach.iter().all(|network| network.prefix_len() == 0);
-        let common = |network: &IpNet| match rule.network() {
-            Some(allowed) if network.contains(&allowed) => Some(allowed),
-            allowed => allowed.is_none_or(|allowed| allowed.contains(network)).then_some(*network),
+        let networks = match rule.network() {
+            any if are_all_addresses(reach) => vec![any],
+            Some(allowed) => common(&[allowed], reach).into_iter().map(Some).collect(),
+            None => Vec::from_iter(reach.iter().copied().map(Some)),
         };
-        let networks =
-            if is_anywhere { vec![rule.network()] } else { reach.iter().filter_map(common).map(Some).collect() };
         let restricted = |network| match key {
             Some(key) => Some(rule.for_key(key, network)),
             None => rule.for_view(network, None),

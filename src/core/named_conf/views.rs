@@ -33,7 +33,7 @@ pub fn read_all_views(statements: &[Statement]) -> Result<(BindServer, Vec<View>
         Err(Choice::Needed(names)) => names,
         // A secondary zone cannot be in a view.
         Ok(BindServer { restricted_view: Some(name), zones, .. }) if !zones.iter().any(is_secondary) => vec![name],
-        single => return Ok((within_view(single?, statements).with_private_view(), Vec::new())),
+        single => return Ok((private_view(single?, statements), Vec::new())),
     };
     let written = Vec::from_iter(statements.iter().filter(|statement| is_internet(statement, "view")));
     let views = written.iter().map(|view| BindView::read(statements, view)).collect::<Result<Vec<_>, _>>()?;
@@ -61,9 +61,10 @@ pub fn read_all_views(statements: &[Statement]) -> Result<(BindServer, Vec<View>
     let (zones, rules, left_out) = Default::default();
     let mut server =
         BindServer { zones, rules, left_out, restricted_view: None, ..BindServer::read(statements, Some(&names[0]))? };
-    for (position, view) in views.iter().enumerate() {
+    let reach_of = |position| ViewReach::new(statements, written[position], written[..position].to_vec());
+    let mut reaches = Vec::from_iter((0..views.len()).map(reach_of));
+    for (view, reach) in views.iter().zip(&mut reaches) {
         view.add_zones(base, &mut server);
-        let reach = ViewReach::new(statements, written[position], written[..position].to_vec());
         view.add_rules(base, &views, &converted, reach, &mut server);
     }
     let known = BTreeSet::from_iter(server.rules.iter().map(AccessRule::to_string));
@@ -76,22 +77,22 @@ pub fn read_all_views(statements: &[Statement]) -> Result<(BindServer, Vec<View>
     if converted.iter().any(|view| view.name == name(None)) {
         server.zones.iter_mut().for_each(|zone| zone.is_restricted |= !zone.origin.has_view());
     }
-    unite_clients(&views, &mut server.zones);
+    unite_clients(&views, &mut reaches, &mut server.zones);
     server.zones.sort_by_key(|zone| zone.origin.has_view());
     Ok((server, converted))
 }
 
 /// A zone is private in all views or in none. So if one view restricts it, its rules need the clients of every view.
-fn unite_clients(views: &[BindView], zones: &mut [BindZone]) {
-    let lists = Vec::from_iter(views.iter().map(|view| &view.clients));
+fn unite_clients(views: &[BindView], reaches: &mut [ViewReach<'_>], zones: &mut [BindZone]) {
     let all = views.iter().flat_map(|view| &view.server.zones).chain(&*zones);
     let restricted =
         all.filter(|zone| zone.is_restricted).map(|zone| (zone.origin.without_view(), QueryClients::default()));
     let mut clients = BTreeMap::from_iter(restricted);
-    for (at, view) in views.iter().enumerate() {
+    for (view, reach) in views.iter().zip(reaches) {
         for zone in &view.server.zones {
             if let Some(all) = clients.get_mut(&zone.origin) {
-                all.extend(zone.clients.clone().in_last_of(&lists[..=at]));
+                // Here the address selects the view of a query, so a key that selects it in BIND would get another one's records.
+                all.extend(zone.clients.clone().within(reach, std::iter::empty()));
             }
         }
     }
@@ -104,22 +105,44 @@ fn unite_clients(views: &[BindView], zones: &mut [BindZone]) {
 
 /// Reads a configuration with at most one view, or the named view, whose zones are then meant for all clients.
 pub fn read_one_view(statements: &[Statement], view: Option<&str>) -> Result<BindServer, Choice> {
-    let server = within_view(BindServer::read(statements, view)?, statements);
-    Ok(if view.is_some() { server.for_all_clients() } else { server.with_private_view() })
+    let server = BindServer::read(statements, view)?;
+    Ok(if view.is_some() {
+        within_view(server, statements).for_all_clients()
+    } else {
+        private_view(server, statements)
+    })
+}
+
+/// The statement of the view that the zones come from, if it is not for all clients.
+fn restricted_view<'s>(server: &BindServer, statements: &'s [Statement]) -> Option<&'s Statement> {
+    statements.iter().find(|it| is_internet(it, "view") && it.word(1) == server.restricted_view.as_deref())
+}
+
+/// Restricts the zones and the access rules to the clients of their view, which is not imported.
+fn private_view(mut server: BindServer, statements: &[Statement]) -> BindServer {
+    let Some(view) = restricted_view(&server, statements) else { return server };
+    let clients = MatchClients::of_view(view.block(), &acls_of(statements, view.block()));
+    let mut reach = ViewReach::new(statements, view, Vec::new());
+    for zone in &mut server.zones {
+        zone.is_restricted = true;
+        zone.clients = match &clients {
+            Ok(clients) => std::mem::take(&mut zone.clients).within(&mut reach, clients.included_keys()),
+            Err(_) => QueryClients::unknown("the clients of its view"),
+        };
+    }
+    within_view(server, statements)
 }
 
 /// Keeps the access rules of a single view to the clients in its `match-clients`.
 fn within_view(mut server: BindServer, statements: &[Statement]) -> BindServer {
-    let is_chosen = |it: &&Statement| is_internet(it, "view") && it.word(1) == server.restricted_view.as_deref();
-    let Some(view) = statements.iter().find(is_chosen) else { return server };
+    let Some(view) = restricted_view(&server, statements) else { return server };
     let clients = MatchClients::of_view(view.block(), &acls_of(statements, view.block())).unwrap_or_default();
     let mut reach = ViewReach::new(statements, view, Vec::new());
     for rule in std::mem::take(&mut server.rules) {
         let mut rules = reach.restrict(&rule, rule.key());
         // A key can let in a client of a network that the view does not list.
         if rule.key().is_none() && rules != [rule.clone()] {
-            let keys = clients.keys.iter().filter(|(_, is_included)| **is_included);
-            rules.extend(keys.flat_map(|(key, _)| reach.restrict(&rule, Some(key))));
+            rules.extend(clients.included_keys().flat_map(|key| reach.restrict(&rule, Some(key))));
         }
         if rules.is_empty() {
             let (place, what) = (view.place.clone(), format!("the rule `{rule}`"));
@@ -182,7 +205,7 @@ impl BindView {
         base: Option<&BindView>,
         all: &[BindView],
         converted: &[View],
-        mut reach: ViewReach<'_>,
+        reach: &mut ViewReach<'_>,
         server: &mut BindServer,
     ) {
         let (is_base, index) = (base.is_some_and(|base| base.name == self.name), Views::new(converted));
