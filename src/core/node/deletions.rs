@@ -34,7 +34,8 @@ fn presence(change: &Change) -> Option<(RecordKey, bool)> {
 }
 
 impl NodeState {
-    /// The rows that record the deletion of a zone. A zone that comes from elsewhere as a whole has no edits.
+    /// The rows that record the deletion of a zone. A zone that comes from elsewhere as a whole has no edits, so its row has
+    /// only the generation, by which access rules for it are recognized.
     pub(super) fn deletion(&mut self, origin: &Name) -> EntryChange {
         let earlier = self.tables().with_prefix::<DeletedZone>(&format!("{origin} "));
         let outdated = earlier.iter().rev().skip(MAX_GENERATIONS - 1);
@@ -43,25 +44,17 @@ impl NodeState {
             rows.extend(self.tables().policy_ids().map(RowChange::discard_id));
         }
         let catalog = self.replica.catalog();
-        if let Some(zone) =
-            self.replica.serving(origin).filter(|zone| !zone.snapshot().is_signed()).map(ZoneReplica::state)
-            && let Some(listed) = catalog.get(zone.incarnation()).filter(|it| !catalog.is_mirrored(it.incarnation))
+        if let Some(zone) = self.replica.serving(origin)
+            && let Some(listed) = catalog.get(zone.state().incarnation())
         {
-            let version = zone.version().to_pairs();
-            rows.push(RowChange::put(&DeletedZone {
-                origin: origin.clone(),
-                generation: listed.generation,
-                incarnation: listed.incarnation.to_string(),
-                seen: version.clone(),
-                missed: Vec::new(),
-                is_restored: false,
-                restored: Vec::new(),
-                deletions: vec![Deletion {
-                    node: self.config.name.clone(),
-                    content: content_hash(zone.served()),
-                    version,
-                }],
-            }));
+            let mut row = DeletedZone::without_edits(origin.clone(), listed.generation);
+            if !zone.snapshot().is_signed() && !catalog.is_mirrored(listed.incarnation) {
+                let (node, content) = (self.config.name.clone(), content_hash(zone.state().served()));
+                row.incarnation = listed.incarnation.to_string();
+                row.seen = zone.state().version().to_pairs();
+                row.deletions.push(Deletion { node, content, version: row.seen.clone() });
+            }
+            rows.push(RowChange::put(&row));
         }
         EntryChange::Rows(rows)
     }

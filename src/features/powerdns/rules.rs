@@ -76,7 +76,7 @@ impl PowerDnsFeature {
         };
         let wanted = values.iter().map(|value| Ok(client_of(kind, &rule(value)?).unwrap_or_default()));
         let wanted = wanted.collect::<Result<Vec<String>, ApiError>>()?;
-        let last_deletion = zones.state().tables().with_prefix::<DeletedZone>(&format!("{zone} ")).pop();
+        let last_deletion = DeletedZone::last_of(zone, zones.state().tables());
         kept.deleted_generations.insert(kind.name.to_owned(), last_deletion.map_or(0, |it| it.generation));
         kept.set_metadata(kind.name, values)?;
         // A client that stays keeps its rules, which can be narrower than new ones.

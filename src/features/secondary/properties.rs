@@ -86,7 +86,7 @@ pub(super) async fn undone_deletion(
             skipped -= usize::from(matches!(entry.cause, Cause::Deleted(_)));
             return None;
         }
-        // A pre-signed zone has no such row.
+        // Release 0.2.0 wrote no such row for a pre-signed zone.
         is_restored |= matches!(&entry.cause, Cause::Created(Some(made)) if made.source.kind == ChangeKind::Undo);
         matches!(entry.cause, Cause::Deleted(_)).then_some(entry)
     };

@@ -122,6 +122,29 @@ fn a_transfer_rule_that_was_concurrent_with_the_replacement_of_its_zone_permits_
 }
 
 #[test]
+fn a_secondary_zone_inherits_no_transfer_rule_that_was_concurrent_with_the_deletion_of_its_predecessor() {
+    let mirror = format!("zone mirror {ORIGIN} {PRIMARY}");
+    for (creation, expected) in [(&*mirror, 2), ("zone add example.test", 2), ("undo --yes", 0)] {
+        let cluster = Cluster::start(2);
+        cluster.scene.world.outside().zones.insert(format!("{ORIGIN}."), apex());
+        cluster.nodes[0].run_all(&format!("zone remove example.test --yes\n{mirror}"));
+        let is_served = || cluster.running().all(|node| node.serial(ORIGIN).is_some());
+        until("the transfer", is_served);
+        let grant = |node: &Node| set_metadata(node, "ALLOW-AXFR-FROM", "10.0.0.0/16");
+        cluster.apart(|side, node| match side {
+            0 => grant(node),
+            _ => drop(node.run_all(&format!("zone remove example.test --yes\n{creation}"))),
+        });
+        until("the new zone", is_served);
+        let refusals =
+            || cluster.running().filter(|node| node.ask("10.0.0.1", ORIGIN, "AXFR").rcode == "REFUSED").count();
+        assert_eq!(refusals(), expected, "{creation}");
+        grant(&cluster.nodes[0]);
+        until("the rule to apply", || refusals() == 0);
+    }
+}
+
+#[test]
 fn later_metadata_does_not_revive_a_transfer_rule_of_a_replaced_zone() {
     for (kind, value) in [("X-Note", "other"), ("ALLOW-AXFR-FROM", "10.9.0.0/16")] {
         let cluster = Cluster::start(2);

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::tables::{Field, Kind, Role};
+use crate::tables::{Field, Kind, Role, Tables};
 use crate::zone::{Change, Name, Record, RecordKey, RecordType};
 
 /// The deletion of one generation of a zone.
@@ -12,7 +12,7 @@ pub struct DeletedZone {
     pub origin: Name,
     /// The number of zones with this name so far, this one included.
     pub generation: u64,
-    /// The id of the incarnation.
+    /// The id of the incarnation. Empty for a secondary or pre-signed zone, whose versions are no edits.
     pub incarnation: String,
     /// The version vector of the edits that the deletion had seen or that `missed` accounts for: actors and sequence numbers.
     pub seen: Vec<([u8; 16], u64)>,
@@ -84,6 +84,17 @@ impl From<MissedChange> for Change {
 }
 
 impl DeletedZone {
+    /// The deletion of a zone that has no edits to keep.
+    pub fn without_edits(origin: Name, generation: u64) -> DeletedZone {
+        let (incarnation, seen, missed, deletions, restored) = Default::default();
+        DeletedZone { origin, generation, incarnation, seen, missed, is_restored: false, deletions, restored }
+    }
+
+    /// The latest deletion of a zone with this name.
+    pub fn last_of<'t>(origin: &Name, tables: &'t Tables) -> Option<&'t DeletedZone> {
+        tables.with_prefix(&format!("{origin} ")).pop().map(|row| row.value)
+    }
+
     /// The key of a deletion. Those of one zone begin with its name and a space.
     pub fn key_of(origin: &Name, generation: u64) -> String {
         format!("{origin} {generation:020}")

@@ -11,7 +11,7 @@ use crate::node::Part;
 use crate::replica::{Cause, ChangeKind, EditOrigin, HistoryEntry};
 use crate::secondary::{CatalogZone, MirroredZone};
 use crate::settings::SettingLog;
-use crate::tables::{Irreversible, Kind, Reversal, Role, Tables, Trouble};
+use crate::tables::{DeletedZone, Irreversible, Kind, Reversal, Role, RowChange, Tables, Trouble};
 use crate::users::User;
 use crate::validation_policy::AcceptedUpstream;
 use crate::zone::Name;
@@ -59,6 +59,11 @@ impl Planner<'_> {
         if !reversals.is_empty() {
             self.plan.parts.push(Part::from(EntryChange::Undo { rows: rows.clone(), note: note.to_owned() }));
         }
+        // The access rules that were set for a zone apply to the next one only if that is its restoration.
+        let deletions = secondaries.iter().filter_map(|zone| DeletedZone::last_of(zone, &tables));
+        let rows =
+            Vec::from_iter(deletions.map(|row| RowChange::put(&DeletedZone { is_restored: true, ..row.clone() })));
+        self.plan.parts.extend((!rows.is_empty()).then(|| EntryChange::Rows(rows).into()));
         Ok(secondaries)
     }
 
