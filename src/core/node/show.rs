@@ -1,7 +1,5 @@
 //! Builds the [`NodeStatus`] of a node.
 
-use std::collections::BTreeSet;
-
 use super::node::Node;
 use super::{MemberStatus, NodeStatus, ZoneStatus};
 use crate::access::ZonePrivacy;
@@ -128,10 +126,9 @@ impl Node {
             zones.extend(here.map(|(origin, zone, count)| self.zone(origin, zone, count - 1, live, now)));
         }
         let (tables, without_rows) = (self.state.newest_tables(), self.state.private_without_rows());
-        let rows = tables.all::<ZonePrivacy>().filter(|row| row.is_private).map(|row| &row.value.origin);
-        let private = BTreeSet::from_iter(rows.chain(without_rows.iter()));
-        for zone in zones.iter_mut().take_while(|_| !private.is_empty()) {
-            zone.private = private.contains(&zone.origin.without_view());
+        for zone in &mut zones {
+            let origin = zone.origin.without_view();
+            zone.private = without_rows.contains(&origin) || ZonePrivacy::of(&origin, &tables) == Some(true);
         }
         zones.sort_by(|a, b| a.origin.cmp(&b.origin));
         zones.shrink_to_fit();

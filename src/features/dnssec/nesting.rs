@@ -35,6 +35,10 @@ pub(super) fn of_edit(served: &ClusterSnapshot, parent: &Zone, changes: &[Change
         let is_delegated = parent.is_delegated(child);
         match change {
             Change::Add(record) if is_delegated && OF_DELEGATION.contains(&record.rtype) => None,
+            // The editor need not be allowed to know its name.
+            Change::Add(_) if served.state().private().contains(child) => {
+                Some(format!("{owner} is in a private zone, which hides this record; add it there"))
+            }
             Change::Add(_) => Some(format!("{owner} is in the zone {child}, which hides this record; add it there")),
             _ => (is_signed && !is_delegated && owner == child).then(|| denial(child, parent).text),
         }

@@ -75,7 +75,8 @@ fn no_alias_and_no_reverse_name_leads_others_into_the_zone() {
     node.run("zone set secret.test private");
     cluster.await_answer("flat.example.test", "A", &[]);
     node.run_all("zone add team.test --private\naccess add 10.2.0.0/16 query team.test");
-    node.run("record add team.test flat ALIAS db.secret.test.");
+    let warning = node.ctl(&["record", "add", "team.test", "flat ALIAS db.secret.test."]).said();
+    assert!(warning.contains("its zone is private"), "{warning}");
     assert_eq!(node.ask(GUEST, "flat.team.test", "A").data("A"), [""; 0], "another private zone has other clients");
     for name in ["link.example.test", "db.tree.example.test", "nas.lan", "back.public.net"] {
         assert_eq!(node.ask(STAFF, name, "A").data("A"), [MARKERS[1]], "{name}");
@@ -261,4 +262,14 @@ fn no_http_route_names_the_zone_to_anonymous_callers_even_if_they_may_read_other
     assert!(leaks.is_empty(), "{leaks:#?}");
     let for_all = node.run("token add all --scope records");
     assert!(get(&for_all, "/v1/zones/secret.test/show").contains(MARKERS[1]));
+}
+
+#[test]
+fn no_warning_names_a_private_zone_to_a_token_for_its_parent() {
+    let node = Scene::new().serving_node("node1");
+    node.run("zone add secret.example.test --private");
+    let token = node.told(&["token", "add", "tool", "--scope", "records:example.test"]);
+    let edit = r#"{"lines":"add db.secret 60 A 192.0.2.1"}"#;
+    let response = format!("{:?}", node.http_as(&token, "POST", "/v1/zones/example.test/records", edit));
+    assert!(response.contains("hides this record") && !response.contains("zone secret"), "{response}");
 }

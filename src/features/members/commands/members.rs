@@ -102,7 +102,9 @@ fn new_cluster(control: &ControlArgs) -> Result<Exit, CommandFailure> {
 fn show(args: &ShowArgs) -> Result<Exit, CommandFailure> {
     let status = args.control.ask(STATUS)?;
     let member = args.select(status.node_status.members, |member| (!member.is_forgotten()).then_some(&member.name));
-    args.print("member", member, |member| render(&[member], &status.overview.health, wall_ms()))
+    args.print("member", member, |member| {
+        render(&[member], &status.overview.health, status.process.is_standalone, wall_ms())
+    })
 }
 
 fn list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
@@ -111,13 +113,18 @@ fn list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
         print_json(&ask(client.send(MEMBERS))?)?
     } else {
         let status = ask(client.send(STATUS))?;
-        print(&render(&status.node_status.members, &status.overview.health, wall_ms()))?
+        print(&render(&status.node_status.members, &status.overview.health, status.process.is_standalone, wall_ms()))?
     }
     Ok(Exit::Ok)
 }
 
-/// The table of members. Forgotten ones are not shown.
-pub(crate) fn render(members: &[MemberStatus], health: &BTreeMap<String, HealthReport>, now_ms: u64) -> String {
+/// The table of members. Forgotten ones are not shown. `is_standalone` if this node has no gossip port.
+pub(crate) fn render(
+    members: &[MemberStatus],
+    health: &BTreeMap<String, HealthReport>,
+    is_standalone: bool,
+    now_ms: u64,
+) -> String {
     let has_sites = members.iter().any(|member| member.site != DEFAULT_SITE);
     let titles =
         ["MEMBER", "STATE", "SINCE", "GOSSIP", "DISTANCE", "VERSION", "ZONES", if has_sites { "SITE" } else { "" }];
@@ -130,7 +137,7 @@ pub(crate) fn render(members: &[MemberStatus], health: &BTreeMap<String, HealthR
             member.name.clone(),
             word(member.state).to_owned(),
             ago(member.since_ms, now_ms),
-            member.gossip.to_string(),
+            if member.this_node && is_standalone { "-".to_owned() } else { member.gossip.to_string() },
             distance.map_or("-".to_owned(), |us| format!("{:.1} ms", us as f64 / 1000.0)),
             version.to_owned(),
             zones_of(member).to_owned(),
@@ -200,6 +207,7 @@ n1      alive    3m 12s ago  127.0.0.1:7301         -  -        this node
 n2      suspect  3m 12s ago  127.0.0.1:7301    0.2 ms  0.1.0    differ
 n3      down     3m 12s ago  127.0.0.1:7301         -  -        -
 ";
-        assert_eq!(render(&members, &health, 193_000), expected);
+        assert_eq!(render(&members, &health, false, 193_000), expected);
+        assert!(!render(&members[..1], &health, true, 193_000).contains("7301"));
     }
 }

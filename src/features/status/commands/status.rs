@@ -206,7 +206,10 @@ fn details(status: &Status, now_ms: u64) -> String {
     for (label, value) in lines {
         writeln!(text, "{label:<11} {value}").expect("a string takes all");
     }
-    text.push_str(&format!("\n{}", members::render(&node_status.members, &status.overview.health, now_ms)));
+    text.push_str(&format!(
+        "\n{}",
+        members::render(&node_status.members, &status.overview.health, process.is_standalone, now_ms)
+    ));
     if node_status.zones.is_empty() {
         let place = process.zones_dir.display();
         text.push_str(&format!("\nno zones yet: save one as {place}/<origin>.zone, or use `grapevine zone add`\n"));
