@@ -59,6 +59,11 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations: { summary: 'The target of {{ with $labels.name }}the alias {{ . }}{{ else }}an alias{{ end }} cannot be resolved, or has no address.' }
+      - alert: GrapevineUpstreamStripping
+        expr: grapevine_upstreams_stripping > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "An upstream of {{ $labels.instance }} supplies no DNSSEC signatures, so its answers fail." }
       - alert: GrapevineEditsRefused
         expr: increase(grapevine_edits_refused_total[5m]) > 0
         labels: { severity: critical }

@@ -67,6 +67,9 @@ pub struct UpstreamReport {
     /// Its problem, if it fails.
     #[serde(default)]
     pub problem: Option<UpstreamProblem>,
+    /// Whether its answers are validated with DNSSEC. `None` while it is unknown whether it supplies signatures.
+    #[serde(default)]
+    pub is_validated: Option<bool>,
 }
 
 /// A problem of an upstream resolver.

@@ -39,6 +39,12 @@ impl Nat64Prefix {
         Some(bytes.into())
     }
 
+    /// The prefix behind which an IPv6 address has one of these IPv4 addresses.
+    pub fn embedding(known: &[Ipv4Addr], address: Ipv6Addr) -> Option<Nat64Prefix> {
+        let prefixes = LENGTHS.into_iter().map(|length| Nat64Prefix(Ipv6Net::new_assert(address, length).trunc()));
+        prefixes.rev().find(|prefix| prefix.extract(address.into()).is_some_and(|it| known.contains(&it)))
+    }
+
     /// The IPv4 address in an IPv6 address of this network.
     pub fn extract(self, address: IpAddr) -> Option<Ipv4Addr> {
         let IpAddr::V6(address) = address else { return None };

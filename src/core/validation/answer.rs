@@ -18,7 +18,7 @@ const MAX_ALIASES: usize = 16;
 /// The most signature verifications for a response. Each alias can need two, and an answer to ANY one for each type.
 const MAX_VERIFICATIONS: u32 = 64;
 
-/// What a response claims about its question.
+/// The claims of a response about its question.
 #[derive(Debug)]
 pub struct Claims<'r> {
     response: &'r Response,
@@ -116,7 +116,7 @@ impl<'r> Claims<'r> {
     }
 }
 
-/// What a response says about a name, and the name that it leads on to.
+/// A response's claim about a name, and the name that it leads on to.
 fn contents_at<'r>(response: &'r Response, name: &Name, anchors: &TrustAnchors) -> (Vec<Content<'r>>, Option<Name>) {
     let qtype = response.qtype;
     let anchor = anchors.closest(name);

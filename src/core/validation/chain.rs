@@ -24,7 +24,7 @@ pub struct Chain {
     pub(super) period: Period,
 }
 
-/// What is known about a zone.
+/// The state of trust in a zone.
 #[derive(Clone, Debug, Default)]
 pub(super) enum ZoneTrust {
     Signed(Arc<ZoneKeys>),
@@ -34,7 +34,7 @@ pub(super) enum ZoneTrust {
     Unsupported,
 }
 
-/// What is proven about one name in a chain.
+/// The proven facts about one name in a chain.
 #[derive(Clone, Debug)]
 pub struct Link {
     /// The zone that begins at the name, if one does.
@@ -45,7 +45,7 @@ pub struct Link {
     pub ttl: u32,
 }
 
-/// What a parent zone or a trust anchor says about a name.
+/// The statement of a parent zone or a trust anchor about a name.
 #[derive(Debug)]
 pub enum Delegation {
     /// A signed zone begins there. The link needs its DNSKEY records.

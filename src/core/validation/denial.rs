@@ -27,7 +27,7 @@ pub(super) enum Proof {
     Insecure,
 }
 
-/// What a zone says about a name without records.
+/// A zone's statement about a name without records.
 enum Absence {
     /// It does not exist. The wildcard is that of its closest encloser.
     Covered { wildcard: Name, proof: Proof },

@@ -10,13 +10,13 @@ use crate::zone::Name;
 /// A failed validation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Failure {
-    /// What is wrong.
+    /// The problem.
     pub problem: Problem,
     /// The zone whose keys, signatures or proofs have the problem.
     pub zone: Name,
 }
 
-/// What is wrong with the data of a zone.
+/// A problem with the data of a zone.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Problem {
     /// A response has no signature at all.

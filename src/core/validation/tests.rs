@@ -36,14 +36,20 @@ fn record(line: &str) -> Record {
 }
 
 fn signed_by(signer: &str, record: Record) -> Vec<Record> {
+    let rrsig = signature(signer, std::slice::from_ref(&record));
+    vec![record, rrsig]
+}
+
+fn signature(signer: &str, records: &[Record]) -> Record {
+    let record = &records[0];
     let ((secret, dnskey), labels) = (key(), record.owner.label_count() - usize::from(record.owner.is_wildcard()));
     let mut rrsig = [&record.rtype.0.to_be_bytes()[..], &[15, labels as u8]].concat();
     rrsig.extend([300, NOW as u32 + 1000, NOW as u32 - 1000].map(u32::to_be_bytes).as_flattened());
     rrsig.extend(key_tag(dnskey.rdata.as_wire()).to_be_bytes());
     rrsig.extend(name(signer).as_wire());
-    let rrset = RrsetBuf::new(record.rtype, 300, [&record.rdata]);
+    let rrset = RrsetBuf::new(record.rtype, 300, records.iter().map(|it| &it.rdata));
     rrsig.extend(secret.sign(&signed_bytes(&rrsig, record.owner.as_wire(), rrset.as_rrset())).as_ref());
-    vec![record.clone(), Record { rtype: RecordType::RRSIG, rdata: Rdata::new(rrsig), ..record }]
+    Record { rtype: RecordType::RRSIG, rdata: Rdata::new(rrsig), ..record.clone() }
 }
 
 fn signed(line: &str) -> Vec<Record> {
@@ -245,6 +251,17 @@ fn only_the_parent_proves_that_a_delegation_is_unsigned() {
     ] {
         assert_eq!(is_secure(&proof), Err(Problem::DenialMissing));
     }
+}
+
+#[test]
+fn a_short_rsa_key_beside_a_key_of_another_algorithm_leaves_the_zone_secure() {
+    let short = Record { rdata: Rdata::new([&[1, 0, 3, 8, 1, 3][..], &[0xff; 64]].concat()), ..key().1 };
+    let keys = [key().1, short];
+    let rrsig = signature(ZONE, &keys);
+    let Delegation::Signed(ds) = Delegation::of_anchor(&anchors(), &name(ZONE)) else { panic!("it is supported") };
+    let (keys, mut chain) = (message("ex. DNSKEY", NOERROR, &[&keys[..], &[rrsig]].concat(), &[]), Chain::default());
+    chain.extend(&ds.link(&response(&keys), NOW).expect("the anchor's key"));
+    assert!(chain.is_secure());
 }
 
 #[test]

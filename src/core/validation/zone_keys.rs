@@ -29,7 +29,7 @@ impl Budget {
     }
 }
 
-/// What a good signature says about its RRset.
+/// The facts that a good signature proves about its RRset.
 #[derive(Debug)]
 pub(super) struct Verified {
     pub(super) period: Period,

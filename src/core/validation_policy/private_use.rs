@@ -8,7 +8,8 @@ use crate::zone::{Name, wire_parent};
 
 /// Reserved names (RFC 6761, RFC 6762 appendix G, RFC 8375, RFC 9476), and the defaults of common routers.
 const DOMAINS: &str = "alt corp domain home home.arpa internal intranet invalid lan local localdomain localhost localnet onion \
-    private test workgroup attlocal.net easy.box fritz.box fritz.nas fritz.repeater kabel.box o2.box speedport.ip vodafone.station";
+    private test workgroup attlocal.net belkin dhcp dlink easy.box fritz.box fritz.nas fritz.repeater gateway kabel.box myfritz.box \
+    o2.box router speedport.ip station";
 /// The networks whose reverse zones are served locally (RFC 6303 §4, RFC 7793).
 const NETWORKS: &str =
     "10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.168.0.0/16 ::1/128 fc00::/7 fe80::/10";

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use super::sharing::CacheSharing;
 use super::state::ResolverFeature;
 use super::{commands, handlers, negative_anchors, unsigned};
+use crate::admin::Caller;
 use crate::admin::Needs::{Admin, PolicyReader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{Cluster, Parts, Responders, Tasks};
+use crate::cluster::{Cluster, Gauge, Parts, Responders, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::{FlushCache, ProbeUpstreams, SharedResolution};
@@ -65,5 +66,14 @@ impl Feature for ResolverFeature {
         report.upstreams = self.resolver.get().map(|resolver| resolver.upstream_facts());
         details.warnings.extend(self.failing_upstreams());
         details.warnings.extend(self.resolver.get().iter().flat_map(|it| unsigned::stripping_warnings(it)));
+    }
+
+    fn gauges(&self, _: &Caller) -> Vec<Gauge> {
+        let mut gauge = Gauge::new(
+            "upstreams_stripping",
+            "Upstreams whose answers fail, because they supply no DNSSEC signatures.",
+        );
+        gauge.add(&[], self.resolver.get().map_or(0, |it| unsigned::stripping_warnings(&it).len() as u64));
+        vec![gauge]
     }
 }

@@ -12,5 +12,5 @@ mod validation;
 
 pub(crate) use handlers::SILENT_UPSTREAMS;
 pub(crate) use state::ResolverFeature;
-pub(crate) use unsigned::{stripping_warnings, unvalidated_remarks};
+pub(crate) use unsigned::{dns64_remarks, stripping_warnings, unvalidated_remarks};
 pub(crate) use validation::start_validation;

@@ -1,4 +1,4 @@
-//! Upstreams that supply no DNSSEC signatures: the messages about them, and their acceptance.
+//! Upstreams whose answers cannot be validated: the messages about them, and their acceptance.
 
 use axum::Json;
 use axum::extract::State;
@@ -9,7 +9,7 @@ use crate::admin::api_request::{ApiRequest, post};
 use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
 use crate::host::wall_ms;
-use crate::resolver::{ACCEPT_COMMAND, MissingSignatures, Resolver, UnsignedUpstream};
+use crate::resolver::{ACCEPT_COMMAND, Dns64Upstream, MissingSignatures, Resolver, UnsignedUpstream};
 use crate::tables::{Kind, RowChange};
 use crate::transaction::{ALL_MEMBERS, Confirmation};
 use crate::validation_policy::{AcceptedUpstream, SigningUpstream};
@@ -17,9 +17,12 @@ use crate::validation_policy::{AcceptedUpstream, SigningUpstream};
 /// The upstreams that are used without validation although the settings ask for it. They need no attention.
 pub(crate) fn unvalidated_remarks(resolver: &Resolver) -> Vec<String> {
     let unsigned = resolver.unsigned_upstreams().into_iter().filter(|it| it.missing == MissingSignatures::Unvalidated);
-    let unsigned = unsigned.map(|UnsignedUpstream { address, .. }| {
-        format!("the upstream {address} supplies no DNSSEC signatures, so its answers are not validated")
-    });
+    let with_dns64 = resolver.dns64_upstreams();
+    let unsigned =
+        unsigned.map(|UnsignedUpstream { address, .. }| match with_dns64.iter().find(|it| it.address == address) {
+            Some(upstream) => dns64_remark(upstream, "so its answers are not validated"),
+            None => format!("the upstream {address} supplies no DNSSEC signatures, so its answers are not validated"),
+        });
     let inherited = resolver.has_inherited_forwarder().then(|| {
         let when = if resolver.is_upgrading() { " when all members are upgraded" } else { "" };
         format!(
@@ -28,6 +31,19 @@ pub(crate) fn unvalidated_remarks(resolver: &Resolver) -> Vec<String> {
         )
     });
     inherited.into_iter().chain(unsigned).collect()
+}
+
+/// The validated upstreams whose DNS64 has no effect.
+pub(crate) fn dns64_remarks(resolver: &Resolver) -> Vec<String> {
+    let validated = resolver.dns64_upstreams().into_iter().filter(|upstream| upstream.is_validated);
+    validated.map(|upstream| dns64_remark(&upstream, "which DNSSEC validation discards")).collect()
+}
+
+fn dns64_remark(Dns64Upstream { address, prefix, .. }: &Dns64Upstream, consequence: &str) -> String {
+    format!(
+        "the upstream {address} synthesizes IPv6 addresses (DNS64), {consequence}; with `grapevine settings set \
+         resolver.dns64 {prefix}`, the nodes synthesize them from validated answers"
+    )
 }
 
 /// The upstreams whose answers fail, because they supply no signatures.

@@ -7,7 +7,7 @@ use tokio::time::timeout;
 
 use super::state::SettingsFeature;
 use crate::admin::ApiError;
-use crate::features::resolver::{stripping_warnings, unvalidated_remarks};
+use crate::features::resolver::{dns64_remarks, stripping_warnings, unvalidated_remarks};
 use crate::membership::LEVEL;
 use crate::settings::ClusterSetting;
 
@@ -33,6 +33,6 @@ impl SettingsFeature {
         let Some(resolver) = self.resolver.get().filter(|_| is_concerned) else { return Vec::new() };
         // A timeout says nothing about signatures.
         let _ = timeout(PROBE_TIME, resolver.probe_signatures()).await;
-        [stripping_warnings(&resolver), unvalidated_remarks(&resolver)].concat()
+        [stripping_warnings(&resolver), unvalidated_remarks(&resolver), dns64_remarks(&resolver)].concat()
     }
 }

@@ -146,7 +146,7 @@ impl StatusFeature {
         if let Some(snapshot) = last.as_ref().filter(|snapshot| Instant::now() < snapshot.until) {
             return snapshot.text_for(caller);
         }
-        let (status, public) = self.whole_status(Refresh::Differing, &Caller::public_reader()).await;
+        let (status, public) = self.whole_status(Refresh::Differing, Some(&Caller::public_reader())).await;
         let changes = self.changes(DEFAULT_CHANGES, None).await.unwrap_or_default();
         let mut zones: Vec<&ZoneStatus> = status.node_status.zones.iter().collect();
         zones.sort_by_key(|zone| zone.same_on >= zone.live && zone.conflicts + zone.shadowed + zone.contested == 0);
@@ -163,7 +163,7 @@ impl StatusFeature {
                 node: &status.node_status.name,
                 cluster: &status.node_status.cluster,
                 at_ms: status.node_status.at_ms,
-                overview: if caller.is_public_reader() { &public } else { &status.overview },
+                overview: public.as_ref().filter(|_| caller.is_public_reader()).unwrap_or(&status.overview),
                 members: &status.node_status.members,
                 drained: &drained,
                 zones: &zones[..zones.len().min(MAX_ZONES)],

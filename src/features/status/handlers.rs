@@ -27,8 +27,8 @@ pub(crate) struct StatusQuery {
 
 pub(crate) async fn status(State(shared): Ctx, caller: Caller, Query(query): Query<StatusQuery>) -> Json<Status> {
     let refresh = if query.live.is_some_and(|value| value != "false") { Refresh::Live } else { Refresh::Differing };
-    let (mut status, public) = shared.whole_status(refresh, &caller).await;
-    if caller.is_public_reader() {
+    let (mut status, public) = shared.whole_status(refresh, caller.is_public_reader().then_some(&caller)).await;
+    if let Some(public) = public {
         status.overview = public;
     }
     let zones = shared.cluster.zones.load();
@@ -56,14 +56,14 @@ pub(crate) struct Summary {
 
 pub(crate) const SUMMARY: ApiRequest<(), Summary> = get("/v1/summary", "The state of the cluster in numbers");
 
-pub(crate) async fn summary(State(shared): Ctx, caller: Caller) -> Json<Summary> {
-    let (status, _) = shared.whole_status(Refresh::Differing, &caller).await;
+pub(crate) async fn summary(State(shared): Ctx) -> Json<Summary> {
+    let (status, _) = shared.whole_status(Refresh::Differing, None).await;
     let summary = summary_without_zones(&shared.cluster.zones.load(), &status);
     Json(Summary { summary, is_well: status.overview.is_well, problems: status.problem_count() })
 }
 
 pub(crate) async fn metrics(State(shared): Ctx, caller: Caller) -> Response {
-    let (mut status, _) = shared.whole_status(Refresh::Nobody, &caller).await;
+    let (mut status, _) = shared.whole_status(Refresh::Nobody, None).await;
     let (zones, of_all) = (shared.cluster.zones.load(), Caller::default());
     let may_list = |zone: &Name| caller.may_list(&zones, zone);
     // Totals cover all zones.
@@ -103,8 +103,8 @@ pub(crate) async fn ready(State(shared): Ctx) -> (StatusCode, String) {
 }
 
 impl StatusFeature {
-    /// The status of the cluster, and its overview for `reader`, if that caller lacks the scope `read`.
-    pub(crate) async fn whole_status(&self, refresh: Refresh, reader: &Caller) -> (Status, Overview) {
+    /// The status of the cluster, and its overview for `reader`, if there is one who lacks the scope `read`.
+    pub(crate) async fn whole_status(&self, refresh: Refresh, reader: Option<&Caller>) -> (Status, Option<Overview>) {
         let node_status = Arc::unwrap_or_clone(self.cluster.node_status().await);
         let mut facts = self.reports.cluster_facts(&node_status, refresh).await;
         let held_on = |node: &str, files: &[HeldFile]| -> Vec<HeldOn> {

@@ -12,7 +12,7 @@ use crate::cluster::{
 use crate::cluster_state::{ClusterSnapshot, ZoneKind, ZoneOperation};
 use crate::features::alias::all_remarks;
 use crate::features::resolver::notices::merge_resolution_failures;
-use crate::features::resolver::unvalidated_remarks;
+use crate::features::resolver::{dns64_remarks, unvalidated_remarks};
 use crate::features::service_address::handlers;
 use crate::host::wall_ms;
 use crate::membership::MemberState;
@@ -24,8 +24,13 @@ use crate::zone::Name;
 const A_ZONE_DIFFERS: &str = "a zone differs between the nodes";
 
 impl StatusFeature {
-    /// The overview of an otherwise complete status, and its variant for `reader`, who lacks the scope `read`.
-    pub(crate) fn overview(&self, status: &Status, facts: ClusterFacts, reader: &Caller) -> (Overview, Overview) {
+    /// The overview of an otherwise complete status, and its variant for `reader`, if there is one who lacks the scope `read`.
+    pub(crate) fn overview(
+        &self,
+        status: &Status,
+        facts: ClusterFacts,
+        reader: Option<&Caller>,
+    ) -> (Overview, Option<Overview>) {
         let node_status = &status.node_status;
         let (unused, settings) = self.settings.other_settings(&facts);
         let of_features = self.reports.notices(status, &facts);
@@ -79,8 +84,8 @@ impl StatusFeature {
             service,
             ..Overview::default()
         };
-        let public = for_reader(whole.clone(), of_texts, &zones, reader);
-        (self.completed(whole, &Caller::default()), self.completed(public, &Caller::public_reader()))
+        let public = reader.map(|reader| for_reader(whole.clone(), of_texts, &zones, reader));
+        (self.completed(whole, &Caller::default()), public.map(|it| self.completed(it, &Caller::public_reader())))
     }
 
     /// Adds the texts and the ranking of the problems, and the pauses and the remarks that a caller may read.
@@ -94,6 +99,7 @@ impl StatusFeature {
         overview.summary.extend(pauses.map(|(group, end_s)| format!("; {}", pause_text(group, end_s))));
         if let Some(resolver) = self.resolver.get().filter(|_| !caller.is_public_reader()) {
             overview.unvalidated = unvalidated_remarks(&resolver);
+            overview.remarks = dns64_remarks(&resolver);
         }
         let files = self.files.remarks.borrow().clone();
         let readable = files.iter().filter(|file| caller.may_read(&zones, &file.origin));

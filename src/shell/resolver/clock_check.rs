@@ -54,7 +54,7 @@ impl Reading {
         Reading { wall_s: unix_time_s(), monotonic: Instant::now() }
     }
 
-    /// What the wall clock would show at a later reading, if it had not jumped.
+    /// The time that the wall clock would show at a later reading, if it had not jumped.
     fn continued_s(self, later: Reading) -> i64 {
         self.wall_s + later.monotonic.duration_since(self.monotonic).as_secs() as i64
     }

@@ -26,6 +26,11 @@ pub(super) fn ipv6_addresses(message: &Message<[u8]>) -> impl Iterator<Item = Ip
     message.answer().into_iter().flat_map(|it| it.limit_to::<Aaaa>()).flatten().map(|record| record.data().addr())
 }
 
+/// The prefix in another resolver's answer to an AAAA query for [`IPV4ONLY`] (RFC 7050 §3).
+pub(super) fn discovered_prefix(message: &Message<[u8]>) -> Option<Nat64Prefix> {
+    ipv6_addresses(message).find_map(|address| Nat64Prefix::embedding(&IPV4ONLY_ADDRESSES, address))
+}
+
 /// An answer as one for AAAA: A records are translated, and excluded addresses are removed.
 pub(super) fn translated(message: &Message<[u8]>, dns64: &Dns64) -> Option<Message<Vec<u8>>> {
     let mut new = answer_to((message.sole_question().ok()?.qname(), Rtype::AAAA))?;

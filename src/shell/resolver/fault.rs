@@ -49,6 +49,8 @@ pub(super) enum Fault {
     Engine(EngineError),
     #[error("its answers do not pass DNSSEC validation, or the clock of this machine is wrong")]
     Bogus,
+    #[error("supplies no DNSSEC signatures")]
+    Unsigned,
 }
 
 impl Fault {
@@ -57,17 +59,15 @@ impl Fault {
         matches!(self, Fault::Referral | Fault::Unusable(Rcode::REFUSED))
     }
 
+    /// Whether its answer has failed validation on this node.
+    pub(super) fn is_bogus(&self) -> bool {
+        matches!(self, Fault::Bogus | Fault::Unsigned)
+    }
+
     /// Whether the fault lies with the upstream itself. Other faults can be specific to the queried name.
     pub(super) fn is_certain(&self) -> bool {
-        !matches!(
-            self,
-            Fault::Silent
-                | Fault::Malformed
-                | Fault::Referral
-                | Fault::Unusable(_)
-                | Fault::Explained(_)
-                | Fault::Bogus
-        )
+        use Fault::{Explained, Malformed, Referral, Silent, Unusable};
+        !matches!(self, Silent | Malformed | Referral | Unusable(_) | Explained(_)) && !self.is_bogus()
     }
 
     fn of_tls(error: &rustls::Error) -> Fault {

@@ -90,4 +90,4 @@ pub use settings::{
 pub use slot::ResolverSlot;
 pub use tls_client::client_config;
 pub use trial::{any_answers, silent_upstreams};
-pub use validation::{ACCEPT_COMMAND, MissingSignatures, UnsignedUpstream, ValidationState};
+pub use validation::{ACCEPT_COMMAND, Dns64Upstream, MissingSignatures, UnsignedUpstream, ValidationState};

@@ -103,7 +103,7 @@ impl Answer {
     /// The answer in an upstream's reply. `None` if that is malformed.
     pub(super) fn new(reply: &UpstreamReply, name: &[u8]) -> Option<Answer> {
         let upstream = Some(Arc::clone(&reply.upstream));
-        if let Some(error) = &reply.invalid {
+        if let Some((_, error)) = &reply.invalid {
             return Some(Answer { upstream, ..Answer::failure(Rcode::SERVFAIL, error.clone()) });
         }
         let is_authentic = reply.is_authentic;

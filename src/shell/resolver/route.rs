@@ -30,8 +30,6 @@ const GIVEN_HEDGE_AFTER: Duration = Duration::from_millis(800);
 const ROOT_HEDGE_AFTER: Duration = Duration::from_millis(2000);
 /// The longest time to wait for one that is far away.
 const LONGEST_HEDGE: Duration = Duration::from_millis(1000);
-/// How long to wait for a validated upstream before an unvalidated one is queried too. Fetching keys takes several queries.
-const UNVALIDATED_HEDGE_AFTER: Duration = Duration::from_millis(1500);
 /// How long to wait for the main upstreams before the fallback upstreams are queried.
 const FALLBACK_AFTER: Duration = Duration::from_secs(2);
 /// How long a client waits if all upstreams are failing. Trials in the background find out when one is back.
@@ -150,8 +148,13 @@ impl Upstreams {
     ) -> Option<UpstreamReply> {
         let (began, mut reply) = (Instant::now(), None);
         if !all_fail(main) || all_fail(fallback) || main.iter().any(|upstream| upstream.has_bogus_answers()) {
-            reply = self.ask_among(main, query, false, FALLBACK_AFTER.min(time / 2), metrics).await;
-            let concerns_upstreams = |fault: Fault| fault.is_refusal() || fault == Fault::Bogus && all_fail(main);
+            // An unvalidated answer must not replace one that is only slow.
+            let is_downgrade = self.is_validated(query)
+                && main.iter().any(|upstream| upstream.validates())
+                && !fallback.iter().all(|upstream| upstream.validates());
+            let limit = if is_downgrade { time } else { FALLBACK_AFTER.min(time / 2) };
+            reply = self.ask_among(main, query, false, limit, metrics).await;
+            let concerns_upstreams = |fault: Fault| fault.is_refusal() || fault.is_bogus() && all_fail(main);
             if reply.as_ref().is_some_and(|reply| !reply.fault().is_some_and(concerns_upstreams)) {
                 return reply;
             }
@@ -173,6 +176,8 @@ impl Upstreams {
         let (mut order, mut asked, mut last) = (self.in_order(list, is_validated), 0, None::<UpstreamReply>);
         // A bogus answer is never retried without validation, also not after a client has repeated its query.
         let mut needs_validation = is_retry || is_validated && list.iter().any(|it| it.has_bogus_answers());
+        // A usable answer without validation, and the upstreams whose validated answer would be better.
+        let (mut unvalidated, mut preferred) = (None, list);
         let mut running: Vec<Attempt> = Vec::new();
         // Those that have not answered yet, with the times when their answers are overdue.
         let mut silent: SmallVec<(Arc<Upstream>, Option<Instant>), 2> = SmallVec::new();
@@ -186,7 +191,11 @@ impl Upstreams {
             }
             // Nobody waits for upstreams that fail, only to hear the same from them.
             let mut others = silent.iter().map(|(upstream, _)| upstream).chain(&order[asked..]);
-            if last.is_some() && others.all(|upstream| upstream.is_failing()) {
+            let is_awaited = |upstream: &Arc<Upstream>| {
+                let is_better = || upstream.validates() && preferred.iter().any(|it| Arc::ptr_eq(it, upstream));
+                !upstream.is_failing() && (unvalidated.is_none() || is_better())
+            };
+            if (last.is_some() || unvalidated.is_some()) && !others.any(is_awaited) {
                 break;
             }
             let now = Instant::now();
@@ -197,15 +206,7 @@ impl Upstreams {
                 metrics.upstream_queries.inc();
                 let time_limit = self.time_limit(upstream);
                 // Those that may fail come last, and are queried at once: any of them can be back.
-                let is_suspect = upstream.is_suspect(self.order);
-                let is_last_validated =
-                    is_validated && upstream.validates() && order.get(asked).is_some_and(|it| !it.validates());
-                next = now
-                    + match (is_suspect, is_last_validated) {
-                        (true, _) => Duration::ZERO,
-                        (false, true) => time_limit.max(UNVALIDATED_HEDGE_AFTER),
-                        (false, false) => time_limit,
-                    };
+                next = now + if upstream.is_suspect(self.order) { Duration::ZERO } else { time_limit };
                 silent.push((Arc::clone(upstream), Some(now + time_limit)));
                 running.push(start_asking(Arc::clone(upstream), query.clone()));
                 continue;
@@ -230,11 +231,20 @@ impl Upstreams {
             let reply = reply.filter(|reply| reply.is_checked || !needs_validation);
             let is_usable = reply.as_ref().is_some_and(UpstreamReply::is_usable);
             needs_validation |= reply.as_ref().is_some_and(UpstreamReply::is_bogus);
-            if is_usable || !last.as_ref().is_some_and(UpstreamReply::is_bogus) {
-                last = reply.or(last);
-            }
-            if is_usable {
-                break;
+            unvalidated.take_if(|_| needs_validation);
+            match reply {
+                Some(reply) if is_usable && (reply.is_checked || !is_validated) => {
+                    (unvalidated, last) = (None, Some(reply));
+                    break;
+                }
+                Some(reply) if is_usable => {
+                    if self.order == UpstreamOrder::Given {
+                        preferred = preferred.split(|it| Arc::ptr_eq(it, &upstream)).next().unwrap_or_default();
+                    }
+                    unvalidated.get_or_insert(reply);
+                }
+                reply if !last.as_ref().is_some_and(UpstreamReply::is_bogus) => last = reply.or(last),
+                _ => {}
             }
             // The next one is queried at once.
             next = Instant::now();
@@ -245,7 +255,7 @@ impl Upstreams {
                 tokio::spawn(timeout(LATE_TIME, other));
             }
         }
-        last
+        unvalidated.or(last)
     }
 
     /// Whether the answer of any upstream to a query would be validated.

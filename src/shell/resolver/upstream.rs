@@ -229,24 +229,13 @@ impl Upstream {
             validity = self.scope.check(&self.signatures, &query, &message).await;
         }
         let is_checked = validity.is_some() || self.is_root();
-        let is_filtered = matches!(validity, Some(Validity::Filtered(_)));
         let (is_authentic, invalid, message, limit) = match validity {
             None => (message.header().ad() && self.address.is_trusted(), None, message, UseLimit::default()),
             Some(Validity::Secure(checked, limit)) => (true, None, checked, limit),
             Some(Validity::Insecure(checked, limit)) => (false, None, checked, limit),
-            Some(
-                Validity::Stripped(why) | Validity::Filtered(why) | Validity::Bogus(why) | Validity::Indeterminate(why),
-            ) => (false, Some(why), message, UseLimit::default()),
+            Some(Validity::Invalid(cause, reason)) => (false, Some((cause, reason)), message, UseLimit::default()),
         };
-        Ok(UpstreamReply {
-            message,
-            is_authentic,
-            is_checked,
-            invalid,
-            is_filtered,
-            limit,
-            upstream: Arc::clone(&self.shown),
-        })
+        Ok(UpstreamReply { message, is_authentic, is_checked, invalid, limit, upstream: Arc::clone(&self.shown) })
     }
 
     async fn exchange(&self, query: &UpstreamQuery) -> Result<Message<Bytes>, Fault> {
@@ -269,7 +258,7 @@ impl Upstream {
 
     /// Whether the upstream is suspect or fails because its answers are bogus.
     pub(super) fn has_bogus_answers(&self) -> bool {
-        self.health.lock().trouble().is_some_and(|trouble| trouble.fault == Fault::Bogus)
+        self.health.lock().trouble().is_some_and(|trouble| trouble.fault.is_bogus())
     }
 
     /// Whether the upstream is used without validation, because its answers have had no signatures.
@@ -301,6 +290,7 @@ impl Upstream {
             asked: self.asked.load(Ordering::Relaxed),
             failed: self.failed.load(Ordering::Relaxed),
             problem,
+            is_validated: self.scope.verdict(&self.signatures),
         }
     }
 

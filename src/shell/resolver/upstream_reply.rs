@@ -10,6 +10,7 @@ use super::fault::Fault;
 use super::message_records;
 use super::reason::Reason;
 use super::use_limit::UseLimit;
+use super::validator::Cause;
 
 /// The answer of an upstream.
 #[derive(Clone, Debug)]
@@ -20,9 +21,7 @@ pub(super) struct UpstreamReply {
     /// Whether this node validates the answers of its upstream.
     pub(super) is_checked: bool,
     /// Why the answer is invalid.
-    pub(super) invalid: Option<Reason>,
-    /// Whether that seems to be because the upstream blocks the name. It is no fault of the upstream then.
-    pub(super) is_filtered: bool,
+    pub(super) invalid: Option<(Cause, Reason)>,
     /// How validation limits its use.
     pub(super) limit: UseLimit,
     /// The upstream, for display.
@@ -42,8 +41,13 @@ impl UpstreamReply {
     }
 
     pub(super) fn fault(&self) -> Option<Fault> {
+        match self.invalid {
+            Some((Cause::Filtered, _)) => return None,
+            Some((Cause::UnsignedUpstream, _)) => return Some(Fault::Unsigned),
+            Some(_) => return Some(Fault::Bogus),
+            None => {}
+        }
         match self.message.header().rcode() {
-            _ if self.invalid.is_some() => (!self.is_filtered).then_some(Fault::Bogus),
             rcode if message_records::is_answer(rcode) => None,
             Rcode::SERVFAIL => {
                 let reason = Reason::of_upstream(&self.message).filter(|reason| !reason.text.is_empty());

@@ -33,21 +33,36 @@ const WITNESS_TIME: Duration = Duration::from_secs(1);
 /// Whether a name is exempt from validation. It gets each owner in a chain of aliases.
 pub(super) type IsExempt<'a> = &'a (dyn Fn(&Name) -> bool + Sync);
 
-/// The result of a validation. Clients get SERVFAIL for each variant that has a reason.
+/// The result of a validation.
 #[derive(Debug)]
 pub(super) enum Validity {
     /// Every signature up to a trusted key is valid. The message has only the validated data.
     Secure(Message<Bytes>, UseLimit),
     /// Clients get the message without AD: a part of it is exempt or from an unsigned zone, or it is an error.
     Insecure(Message<Bytes>, UseLimit),
-    /// The response at which the chain of trust breaks has no signatures.
-    Stripped(Reason),
-    /// The upstream seems to block the name. No other upstream is asked, because that would bypass the filter.
-    Filtered(Reason),
+    /// Clients get SERVFAIL with this reason.
+    Invalid(Cause, Reason),
+}
+
+/// Why an answer is invalid.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Cause {
     /// The answer is forged, expired, or from a broken zone.
-    Bogus(Reason),
+    Bogus,
+    /// The response at which the chain of trust breaks has no signatures.
+    Stripped,
     /// The upstream does not respond to a query for keys.
-    Indeterminate(Reason),
+    NoKeys,
+    /// The upstream supplies no signatures at all.
+    UnsignedUpstream,
+    /// The upstream seems to block the name. No other upstream is asked, because that would bypass the filter.
+    Filtered,
+}
+
+impl Validity {
+    fn bogus(reason: impl Into<Reason>) -> Validity {
+        Validity::Invalid(Cause::Bogus, reason.into())
+    }
 }
 
 /// Validates the answers of one upstream. An upstream that lies about keys can so only harm its own answers.
@@ -78,20 +93,23 @@ impl Validator {
     /// Validates a response of the upstream. RRsets and denials at exempt names are insecure.
     pub(super) async fn check(&self, message: &Message<Bytes>, is_exempt: IsExempt<'_>) -> Validity {
         match &self.upstream {
-            UpstreamTransport::Root(engine) if is_refused_as_bogus(message) => {
-                self.review(engine, message, is_exempt).await.unwrap_or_else(|| Validity::Bogus(any_reason()))
-            }
+            UpstreamTransport::Root(engine) if is_refused_as_bogus(message) => self
+                .review(engine, message, is_exempt)
+                .await
+                .unwrap_or_else(|| Validity::bogus(ExtendedErrorCode::DNSSEC_BOGUS)),
             UpstreamTransport::Root(_) if message.header().ad() => self.confirm(message, is_exempt),
             UpstreamTransport::Root(_) => Validity::Insecure(message.clone(), UseLimit::default()),
             _ if !is_answer(message.header().rcode()) => Validity::Insecure(message.clone(), UseLimit::default()),
             _ => {
-                let Some(response) = Response::read(message.as_slice()) else { return Validity::Bogus(any_reason()) };
+                let Some(response) = Response::read(message.as_slice()) else {
+                    return Validity::bogus(ExtendedErrorCode::DNSSEC_BOGUS);
+                };
                 match self.judge(&response, &self.anchors, is_exempt).await {
                     Ok(verdict) => self.accept(&verdict, &self.anchors).await,
                     Err(failure) => match failure.problem {
-                        Problem::Stripped => Validity::Stripped(failure.into()),
-                        Problem::Unavailable => Validity::Indeterminate(failure.into()),
-                        _ => Validity::Bogus(failure.into()),
+                        Problem::Stripped => Validity::Invalid(Cause::Stripped, failure.into()),
+                        Problem::Unavailable => Validity::Invalid(Cause::NoKeys, failure.into()),
+                        _ => Validity::bogus(failure),
                     },
                 }
             }
@@ -100,7 +118,9 @@ impl Validator {
 
     /// An answer that Unbound's library has found secure.
     fn confirm(&self, message: &Message<Bytes>, is_exempt: IsExempt<'_>) -> Validity {
-        let Some(response) = Response::read(message.as_slice()) else { return Validity::Bogus(any_reason()) };
+        let Some(response) = Response::read(message.as_slice()) else {
+            return Validity::bogus(ExtendedErrorCode::DNSSEC_BOGUS);
+        };
         if let Some(inception_s) = response.newest_inception_s(unix_time_s()) {
             clock_check::note_valid(inception_s);
         }
@@ -124,9 +144,9 @@ impl Validator {
             Ok(verdict) => Some(self.accept(&verdict, anchors).await),
             // No forwarder is there to remove them, but a private root zone can be unsigned.
             Err(Failure { problem: Problem::Stripped, zone }) if zone.is_root() => {
-                Some(Validity::Bogus(Problem::AnchorKeyMissing.of(&zone).into()))
+                Some(Validity::bogus(Problem::AnchorKeyMissing.of(&zone)))
             }
-            Err(failure) => Some(Validity::Bogus(failure.into())),
+            Err(failure) => Some(Validity::bogus(failure)),
         }
     }
 
@@ -157,7 +177,7 @@ impl Validator {
         } else {
             self.ask_witness(anchors).await;
             if clock_check::has_been_right() && period.inception_s > unix_time_s() + SIGNER_SKEW_S {
-                return Validity::Bogus(Problem::NotYetValid.of(&period.newest_signer).into());
+                return Validity::bogus(Problem::NotYetValid.of(&period.newest_signer));
             }
         }
         let (now_s, max_ttl) = (unix_time_s(), if is_provisional { PROVISIONAL_TTL } else { u32::MAX });
@@ -166,7 +186,7 @@ impl Validator {
         match Message::from_octets(verdict.message(now_s, max_ttl).into()) {
             Ok(message) if verdict.security == Security::Secure && !is_provisional => Validity::Secure(message, limit),
             Ok(message) => Validity::Insecure(message, limit),
-            Err(_) => Validity::Bogus(any_reason()),
+            Err(_) => Validity::bogus(ExtendedErrorCode::DNSSEC_BOGUS),
         }
     }
 
@@ -205,8 +225,4 @@ async fn prove<'r>(claims: &Claims<'r>, walk: &mut Walk<'_>) -> Result<Verdict<'
 
 fn is_refused_as_bogus(message: &Message<Bytes>) -> bool {
     message.header().rcode() == Rcode::SERVFAIL && Reason::of_upstream(message).is_some_and(|reason| reason.is_bogus())
-}
-
-fn any_reason() -> Reason {
-    ExtendedErrorCode::DNSSEC_BOGUS.into()
 }

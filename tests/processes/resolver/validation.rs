@@ -16,6 +16,7 @@ const NO_KEYS: &str = "127.54.0.17";
 const DNS64: &str = "127.54.0.18";
 const FILTER: &str = "127.54.0.19";
 const NO_ROOT: &str = "127.54.0.20";
+const SLOW_NAMES: &str = "127.54.0.21";
 /// The addresses of nodes.
 const FIRST: &str = "127.0.0.1";
 const SECOND: &str = "127.0.0.2";
@@ -126,11 +127,18 @@ fn an_upstream_that_starts_stripping_fails_on_all_nodes_until_it_is_accepted() {
     let command = offered(&internet.dig(SECOND, &["www.good.alfa"]));
     until("the warning", || output(&first, "status").contains(&command));
     assert!(!output(&first, "explain www.good.alfa").contains("nta add"));
+    until("the failure of the upstream", || {
+        internet.dig(SECOND, &["www.good.bravo"]);
+        output(&second, "status").contains("resolution fails")
+    });
+    assert!(!output(&second, "status").contains("clock"));
+    assert!(output(&second, "metrics").contains("grapevine_upstreams_stripping 1"));
     assert!(output(&second, &command).contains(ROUTER));
     assert_eq!(verdict(&internet, SECOND, "www.good.alfa"), "insecure");
     until("the other node", || verdict(&internet, FIRST, "www.good.alfa") == "insecure");
     assert_eq!(verdict(&internet, FIRST, INTERNAL), "insecure");
     until("the end of the warning", || !output(&first, "status").contains(&command));
+    assert!(output(&second, "metrics").contains("grapevine_upstreams_stripping 0"));
 
     // Signatures end the acceptance, also for cached answers.
     let mut numbers = 0..;
@@ -155,16 +163,61 @@ fn an_upstream_that_starts_stripping_fails_on_all_nodes_until_it_is_accepted() {
 
 #[test]
 #[ignore = "needs root: makes a network namespace"]
-fn an_upstream_that_withholds_keys_or_makes_up_addresses_keeps_working() {
+fn an_upstream_that_withholds_keys_keeps_working() {
     let internet = with_routers("incomplete");
     let node = internet.node(FIRST, &[]);
     output(&node, &format!("settings set resolver.upstreams {NO_KEYS}"));
     // The AD bit is that of the upstream, which runs on the same machine.
     assert_eq!(["www.good.alfa", "www.plain.alfa"].map(|name| verdict(&internet, FIRST, name)), ["secure", "insecure"]);
     assert!(output(&node, "status").contains("its answers are not validated"));
-    assert!(output(&node, &format!("settings set resolver.upstreams {DNS64}")).contains("not validated"));
-    assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "secure");
-    assert_eq!(internet.dig(FIRST, &["+short", "www.good.alfa", "AAAA"]).trim(), "64:ff9b::1");
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn one_command_takes_over_the_dns64_of_an_upstream() {
+    for was_validated in [false, true] {
+        let internet = with_routers("dns64");
+        let mut node = internet.node(FIRST, &["--upstream", DNS64]);
+        if was_validated {
+            let before = output(&node, "zone show catalog.grapevine.invalid");
+            assert_eq!(verdict(&internet, FIRST, EXPIRED), "SERVFAIL");
+            until("the stored verdict", || output(&node, "zone show catalog.grapevine.invalid") != before);
+        }
+        node.terminate();
+        fs::write(internet.path("internet/dns64"), "").expect("it is ours");
+        node.start();
+        let address = || internet.dig(FIRST, &["+short", "www.plain.alfa", "AAAA"]).trim().to_owned();
+        assert_eq!(address(), if was_validated { "" } else { "64:ff9b::c000:201" });
+        internet.dig(FIRST, &["www.good.alfa"]);
+        until("the remark", || output(&node, "status").contains("DNS64"));
+        assert_eq!(output(&node, "status").contains("not validated"), !was_validated);
+        output(&node, &offered(&output(&node, "status")));
+        assert!(address().starts_with("64:ff9b::"));
+        assert!(internet.dig(FIRST, &[EXPIRED]).contains("Signature Expired"));
+        assert!(!output(&node, "status").contains("DNS64"));
+    }
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn an_unvalidated_upstream_answers_only_while_the_validated_ones_fail() {
+    let internet = with_routers("slow");
+    let node = internet.node(FIRST, &[]);
+    let both = format!("{SLOW_NAMES} {NO_DNSSEC}");
+    for (order, upstreams, fallback) in
+        [("fastest", &*both, "[]"), ("given", &both, "[]"), ("given", SLOW_NAMES, NO_DNSSEC)]
+    {
+        output(&node, &format!("settings set resolver.order {order}"));
+        output(&node, &format!("settings set resolver.upstreams {upstreams}"));
+        output(&node, &format!("settings set resolver.fallback {fallback}"));
+        assert!(internet.dig(FIRST, &["slow.good.alfa"]).contains(" ad;"), "{order}: {upstreams}");
+        assert_eq!(verdict(&internet, FIRST, "www.good.bravo"), "secure", "{order}: {upstreams}");
+        strip_signatures(&internet, true);
+        assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "insecure", "{order}: {upstreams}");
+        strip_signatures(&internet, false);
+    }
+    output(&node, &format!("settings set resolver.upstreams {NO_DNSSEC} {SLOW_NAMES}"));
+    assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "insecure", "the user has put it first");
 }
 
 #[test]
@@ -262,7 +315,9 @@ fn a_negative_trust_anchor_applies_to_cached_answers_on_all_nodes_until_it_ends(
     let [first, second] = pair(&internet, ROUTER);
     let have = |expected: &str| [FIRST, SECOND].iter().all(|node| verdict(&internet, node, EXPIRED) == expected);
     assert!(have("SERVFAIL"));
-    let command = offered(&output(&first, &format!("explain {EXPIRED}")));
+    let explanation = output(&first, &format!("explain {EXPIRED}"));
+    assert!(explanation.contains("An internal name needs a route"), "{explanation}");
+    let command = offered(&explanation);
     output(&first, &command);
     assert_eq!(verdict(&internet, FIRST, EXPIRED), "insecure");
     until("the anchor", || have("insecure"));
@@ -350,4 +405,7 @@ fn an_upgrade_validates_a_public_forwarder_and_keeps_the_existing_routes_exempt(
     for (name, expected) in [(INTERNAL, "insecure"), ("www.good.bravo", "secure"), (EXPIRED, "SERVFAIL")] {
         assert_eq!(verdict(&internet, FIRST, name), expected, "{name}");
     }
+    let list = said(&node.ctl(&["upstream", "list"]));
+    let is_validated = |domain| list.lines().find(|line| line.contains(domain)).map(|line| line.ends_with("yes"));
+    assert_eq!([" good.alfa. ", " good.bravo. ", " . "].map(is_validated), [false, true, true].map(Some), "{list}");
 }

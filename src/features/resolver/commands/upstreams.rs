@@ -27,7 +27,7 @@ pub(crate) fn accept_unsigned(args: &OutputArgs) -> Result<Exit, CommandFailure>
 }
 
 fn render(report: &ResolverReport, now_ms: u64) -> String {
-    let titles = ["UPSTREAM", "DOMAIN", "LATENCY", "QUERIES", "FAILED"];
+    let titles = ["UPSTREAM", "DOMAIN", "LATENCY", "QUERIES", "FAILED", "VALIDATED"];
     let mut table = TextTable::new(&titles).right(&["LATENCY", "QUERIES", "FAILED"]);
     for upstream in &report.upstreams {
         table.row([
@@ -36,6 +36,7 @@ fn render(report: &ResolverReport, now_ms: u64) -> String {
             upstream.latency_ms.map_or("-".to_owned(), |latency| format!("{latency} ms")),
             upstream.asked.to_string(),
             upstream.failed.to_string(),
+            upstream.is_validated.map_or("-", |is_validated| if is_validated { "yes" } else { "no" }).to_owned(),
         ]);
     }
     let mut text = format!("{}\n", table.render());
@@ -61,6 +62,7 @@ mod tests {
             latency_ms,
             asked,
             failed: 1,
+            is_validated: latency_ms.map(|_| true),
             problem: latency_ms
                 .is_none()
                 .then(|| UpstreamProblem { reason: "refuses the connection".to_owned(), since_ms: 1_700_000_000_000 }),
@@ -68,9 +70,9 @@ mod tests {
         let upstreams =
             vec![upstream("192.0.2.1:53", "corp.internal.", None, 0), upstream("192.0.2.53:53", ".", Some(12), 3456)];
         let expected = "\
-UPSTREAM       DOMAIN          LATENCY  QUERIES  FAILED
-192.0.2.1:53   corp.internal.        -        0       1
-192.0.2.53:53  .                 12 ms     3456       1
+UPSTREAM       DOMAIN          LATENCY  QUERIES  FAILED  VALIDATED
+192.0.2.1:53   corp.internal.        -        0       1  -
+192.0.2.53:53  .                 12 ms     3456       1  yes
 
 192.0.2.1:53: refuses the connection, for 3m 12s
 cache: 2 answers, 2 KiB

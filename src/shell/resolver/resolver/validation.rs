@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use super::Resolver;
 use crate::answer::Deferred;
 use crate::resolver::settings::Route;
-use crate::resolver::validation::{UnsignedUpstream, ValidationScope, route_id};
+use crate::resolver::validation::{Dns64Upstream, UnsignedUpstream, ValidationScope, route_id};
 use crate::validation_policy::{InheritedExemptions, ValidationRules};
 use crate::zone::{Name, RecordType};
 
@@ -27,6 +27,11 @@ impl Resolver {
     /// The upstreams that are known to supply no signatures, except exempt ones.
     pub fn unsigned_upstreams(&self) -> Vec<UnsignedUpstream> {
         self.routes.signatures.iter().filter_map(|upstream| upstream.unsigned()).collect()
+    }
+
+    /// The upstreams that are known to synthesize IPv6 addresses, unless the node does that itself.
+    pub fn dns64_upstreams(&self) -> Vec<Dns64Upstream> {
+        self.routes.signatures.iter().filter_map(|upstream| upstream.dns64()).collect()
     }
 
     /// Probes whether the default upstreams, and those of the routes, supply signatures.

@@ -14,5 +14,5 @@ mod state;
 
 pub(super) use scope::{Purpose, ValidationScope, ValidationScopes, route_id};
 pub(super) use signatures::UpstreamSignatures;
-pub use signatures::{ACCEPT_COMMAND, MissingSignatures, UnsignedUpstream};
+pub use signatures::{ACCEPT_COMMAND, Dns64Upstream, MissingSignatures, UnsignedUpstream};
 pub use state::ValidationState;

@@ -7,7 +7,9 @@ use domain::base::Message;
 use domain::base::iana::{Rcode, Rtype};
 use tokio::time::timeout;
 
-use crate::resolver::dns64::IPV4ONLY;
+use crate::net::Nat64Prefix;
+use crate::resolver::clock_check::WITNESS;
+use crate::resolver::dns64::{IPV4ONLY, discovered_prefix};
 use crate::resolver::message_records::has_type;
 use crate::resolver::transport::UpstreamTransport;
 use crate::resolver::upstream_query::UpstreamQuery;
@@ -20,8 +22,10 @@ const PROBE_TIME: Duration = Duration::from_secs(2);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Probed {
     Signed,
-    /// The root's SOA record has a signature, but keys or DS records do not arrive, or the upstream makes up IPv6 addresses.
+    /// The root's SOA record has a signature, but keys or DS records do not arrive.
     Incomplete,
+    /// Signatures arrive, but the upstream synthesizes IPv6 addresses with this prefix. Validation would discard them.
+    Dns64(Nat64Prefix),
     /// The response for the root's SOA record has no signature, or is a refusal.
     Unsigned,
     /// There is no response, or it is SERVFAIL.
@@ -45,11 +49,13 @@ pub(super) async fn probe(upstream: &UpstreamTransport, has_own_dns64: bool) -> 
     // DNS64 makes no addresses for a query with the CD bit, which validation needs (RFC 6147 §5.5).
     let dns64 = async { if has_own_dns64 { None } else { ask(UpstreamQuery::new(IPV4ONLY, RecordType::AAAA)).await } };
     let keys = of_root(RecordType::DNSKEY);
-    let (keys, ds, dns64) = tokio::join!(keys, ask(UpstreamQuery::unchecked(b"\x03com\0", RecordType::DS)), dns64);
+    let (keys, ds, dns64) = tokio::join!(keys, ask(UpstreamQuery::unchecked(WITNESS, RecordType::DS)), dns64);
     let is_incomplete = !keys.is_some_and(|keys| is_signed(&keys))
-        || ds.is_some_and(|ds| ds.header().rcode() == Rcode::NOERROR && !is_signed(&ds))
-        || dns64.is_some_and(|addresses| has_type(addresses.for_slice().answer(), Rtype::AAAA));
-    if is_incomplete { Probed::Incomplete } else { Probed::Signed }
+        || ds.is_some_and(|ds| ds.header().rcode() == Rcode::NOERROR && !is_signed(&ds));
+    if is_incomplete {
+        return Probed::Incomplete;
+    }
+    dns64.and_then(|response| discovered_prefix(response.for_slice())).map_or(Probed::Signed, Probed::Dns64)
 }
 
 /// Whether a response has signatures. Those that the query asks for by type pass servers without DNSSEC too.

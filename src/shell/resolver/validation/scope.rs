@@ -141,6 +141,12 @@ impl ValidationScope {
                 && self.mode() != ValidationMode::Off
     }
 
+    /// The same, for display. `None` while it is unknown whether the upstream supplies signatures.
+    pub(in crate::resolver) fn verdict(&self, upstream: &UpstreamSignatures) -> Option<bool> {
+        let validates = self.validates(upstream);
+        (validates || upstream.is_used_unvalidated() || self.mode() == ValidationMode::Off).then_some(validates)
+    }
+
     /// Whether a query needs the CD bit. Otherwise an upstream that validates too would withhold a bogus answer.
     pub(in crate::resolver) fn needs_checking_disabled(&self, upstream: &UpstreamSignatures, name: &[u8]) -> bool {
         if self.validates(upstream) {

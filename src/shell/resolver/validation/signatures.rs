@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use domain::base::Message;
-use domain::base::iana::{ExtendedErrorCode, Rcode};
+use domain::base::iana::{ExtendedErrorCode, Rcode, Rtype};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -17,12 +17,13 @@ use tokio::time::{Instant, timeout_at};
 use super::probe::{Probed, is_signed, probe};
 use super::state::ValidationState;
 use crate::encryption::without_secrets;
+use crate::net::Nat64Prefix;
 use crate::rendezvous::weight;
-use crate::resolver::message_records::{addresses, is_answer};
+use crate::resolver::message_records::{addresses, has_type, is_answer};
 use crate::resolver::reason::Reason;
 use crate::resolver::settings::{ResolverSettings, UpstreamAddress, UpstreamOrder, UpstreamProtocol};
 use crate::resolver::transport::UpstreamTransport;
-use crate::resolver::validator::{Validator, Validity};
+use crate::resolver::validator::{Cause, Validator, Validity};
 use crate::validation_policy::is_private_use;
 use crate::zone::Name;
 
@@ -35,6 +36,8 @@ const PROBE_WAIT: Duration = Duration::from_millis(250);
 const SHORT_PAUSE: Duration = Duration::from_secs(1);
 /// The pause between probes that decide nothing.
 const LONG_PAUSE: Duration = Duration::from_secs(60);
+/// The pause between probes that find out whether a validated upstream has turned on DNS64.
+const DNS64_PAUSE: Duration = Duration::from_mins(10);
 
 /// The consequence of an upstream's missing signatures.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -58,6 +61,17 @@ pub struct UnsignedUpstream {
     pub address: String,
     /// The consequence.
     pub missing: MissingSignatures,
+}
+
+/// An upstream that synthesizes IPv6 addresses. The node does not adopt its prefix, because a forged one would redirect signed names.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Dns64Upstream {
+    /// Its address, for display.
+    pub address: String,
+    /// The prefix of those addresses.
+    pub prefix: Nat64Prefix,
+    /// Whether its answers are validated, so that clients do not get those addresses.
+    pub is_validated: bool,
 }
 
 /// The start of a probe, and its result once it has ended.
@@ -145,7 +159,9 @@ impl UpstreamSignatures {
         }
         // A server can sign its own zones, and still get all others without signatures.
         if is_signed(response) && !self.state.is_exempt(name) {
-            let is_due = |probed, age| age >= if probed == Probed::Incomplete { LONG_PAUSE } else { SHORT_PAUSE };
+            let is_settled = |probed| matches!(probed, Probed::Incomplete | Probed::Dns64(_));
+            let is_due = |probed, age| age >= if is_settled(probed) { LONG_PAUSE } else { SHORT_PAUSE };
+            // The response is evidence enough if the probe decides nothing.
             if matches!(result_of(self.probe_if(is_due).1).await, Probed::Signed | Probed::Undecided) {
                 self.note_signatures();
             }
@@ -163,38 +179,50 @@ impl UpstreamSignatures {
     pub(super) async fn check(self: &Arc<Self>, response: &Message<Bytes>, is_required: bool) -> Option<Validity> {
         let is_exempt = |name: &Name| self.state.is_exempt(name.as_wire());
         let validity = self.validator.as_ref()?.check(response, &is_exempt).await;
+        if self.is_root() {
+            return Some(validity);
+        }
+        if !self.has_own_dns64 && lacks_ipv6(response) {
+            self.probe_if(|_, age| age >= DNS64_PAUSE);
+        }
         match validity {
-            _ if self.is_root() => {}
             Validity::Secure(..) => self.note_signatures(),
-            Validity::Insecure(..) => {}
-            Validity::Bogus(_) if is_signed(response) => {}
-            _ => return Some(self.diagnose(validity, response, is_required).await),
+            Validity::Invalid(cause, reason) if cause != Cause::Bogus || !is_signed(response) => {
+                return Some(self.diagnose(cause, reason, response, is_required).await);
+            }
+            _ => {}
         }
         Some(validity)
     }
 
     /// Finds out why signatures or keys are absent. Those of single names are missing after an attack, or in a broken zone.
-    async fn diagnose(self: &Arc<Self>, validity: Validity, response: &Message<Bytes>, is_required: bool) -> Validity {
+    async fn diagnose(
+        self: &Arc<Self>,
+        cause: Cause,
+        reason: Reason,
+        response: &Message<Bytes>,
+        is_required: bool,
+    ) -> Validity {
         let strips = match self.probe().await {
             Probed::Incomplete => true,
             Probed::Unsigned => !is_signed(response),
-            Probed::Undecided => !is_signed(response) && matches!(validity, Validity::Stripped(_)),
-            Probed::Signed => false,
+            Probed::Undecided => !is_signed(response) && cause == Cause::Stripped,
+            Probed::Signed | Probed::Dns64(_) => false,
         };
-        let is_filtered = !is_signed(response) && (self.has_precedence || is_block(response));
-        match validity {
-            _ if strips => Validity::Stripped(self.note_stripping(is_required)),
-            Validity::Stripped(reason) | Validity::Bogus(reason) if is_filtered => Validity::Filtered(reason),
-            other => other,
+        if strips {
+            return Validity::Invalid(Cause::UnsignedUpstream, self.note_stripping(is_required));
         }
+        let is_filtered = cause != Cause::NoKeys && !is_signed(response) && (self.has_precedence || is_block(response));
+        Validity::Invalid(if is_filtered { Cause::Filtered } else { cause }, reason)
     }
 
     /// Probes the upstream, and records the result.
     pub(super) async fn examine(self: &Arc<Self>, is_required: bool) {
         match result_of(self.probe_if(|_, _| true).1).await {
             Probed::Signed | Probed::Undecided => {}
-            _ if is_required || self.has_supplied_any() => drop(self.note_stripping(is_required)),
-            Probed::Unsigned | Probed::Incomplete => self.note_unvalidated(),
+            _ if !is_required && !self.has_supplied_any() => self.note_unvalidated(),
+            Probed::Dns64(_) => {}
+            Probed::Unsigned | Probed::Incomplete => drop(self.note_stripping(is_required)),
         }
     }
 
@@ -244,6 +272,13 @@ impl UpstreamSignatures {
         (!is_outdated).then_some(UnsignedUpstream { id: self.id(), own_id: self.own_id, address, missing })
     }
 
+    /// The upstream, if the last probe has found DNS64.
+    pub(in crate::resolver) fn dns64(&self) -> Option<Dns64Upstream> {
+        let Probed::Dns64(prefix) = (*self.last_probe.lock().as_ref()?.1.borrow())? else { return None };
+        let is_validated = self.has_supplied_any() || !self.is_used_unvalidated();
+        Some(Dns64Upstream { address: without_secrets(&self.address.to_string()), prefix, is_validated })
+    }
+
     /// The result of a recent probe, or of a new one.
     async fn probe(self: &Arc<Self>) -> Probed {
         result_of(self.probe_if(|_, age| age >= SHORT_PAUSE).1).await
@@ -280,4 +315,10 @@ fn is_block(response: &Message<Bytes>) -> bool {
     let is_empty = response.header().rcode() == Rcode::NXDOMAIN || response.header_counts().ancount() == 0;
     let is_null = || message.answer().is_ok_and(|section| addresses(section).any(|it| it.is_unspecified()));
     is_empty || is_null() || Reason::of_upstream(response).is_some_and(|it| it.is_filter())
+}
+
+/// Whether a response is one in which DNS64 would have put addresses.
+fn lacks_ipv6(response: &Message<Bytes>) -> bool {
+    let message = response.for_slice();
+    message.qtype() == Some(Rtype::AAAA) && message.no_error() && !has_type(message.answer(), Rtype::AAAA)
 }

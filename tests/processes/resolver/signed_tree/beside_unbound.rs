@@ -39,8 +39,8 @@ const FLAWS: [Flaw; 16] = [
 const DEPTH: usize = 12;
 
 /// The queries for each zone: names relative to it, and their types. Three cases are left out, because Unbound 1.17 is wrong
-/// about them. It refuses a query for the CNAME of a DNAME, and NODATA from an insecure zone behind a wildcard CNAME of an ancestor.
-/// It accepts NODATA for a wildcard that is the next name in an NSEC record.
+/// about them. It refuses a query for the CNAME of a DNAME, and accepts NODATA for a wildcard that is the next name in an NSEC record;
+/// Unbound 1.26 agrees with the node there. Both refuse NODATA from an insecure zone behind a wildcard CNAME of an ancestor.
 const QUERIES: [(&str, &str); 19] = [
     ("", "SOA DS DNSKEY A"),
     ("www.", "A AAAA TXT MX AFSDB KX SRV DS ANY"),
