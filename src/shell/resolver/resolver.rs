@@ -243,6 +243,10 @@ impl Resolver {
         let mut lookup = Box::pin(async move {
             let resolver = resolver?;
             let answer = resolver.fetch_until(&question, Some(&stale), Instant::now() + BUDGET).await;
+            // An old answer that was not validated can be the forgery that validation has just found.
+            if answer.is_bogus() && !stale.is_authentic() {
+                return Some(resolver.keep(&question, answer, began));
+            }
             (!answer.is_failure()).then(|| resolver.accept(&question, answer, began))
         });
         let result = timeout(STALE_AFTER, &mut lookup).await;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use parking_lot::Mutex;
 use smallvec::SmallVec;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -233,7 +234,7 @@ impl Upstreams {
             needs_validation |= reply.as_ref().is_some_and(UpstreamReply::is_bogus);
             unvalidated.take_if(|_| needs_validation);
             match reply {
-                Some(reply) if is_usable && (reply.is_checked || !is_validated) => {
+                Some(reply) if is_usable && (reply.is_checked || self.is_exempt(query)) => {
                     (unvalidated, last) = (None, Some(reply));
                     break;
                 }
@@ -242,6 +243,8 @@ impl Upstreams {
                         preferred = preferred.split(|it| Arc::ptr_eq(it, &upstream)).next().unwrap_or_default();
                     }
                     unvalidated.get_or_insert(reply);
+                    let others = preferred.iter().filter(|it| !Arc::ptr_eq(it, &upstream));
+                    join_all(Vec::from_iter(others.map(|it| it.await_verdict()))).await;
                 }
                 reply if !last.as_ref().is_some_and(UpstreamReply::is_bogus) => last = reply.or(last),
                 _ => {}
@@ -260,9 +263,11 @@ impl Upstreams {
 
     /// Whether the answer of any upstream to a query would be validated.
     fn is_validated(&self, query: &UpstreamQuery) -> bool {
-        !query.checking_disabled
-            && self.list.iter().any(|upstream| upstream.validates())
-            && !self.validation.state.is_exempt(&query.name)
+        self.list.iter().any(|upstream| upstream.validates()) && !self.is_exempt(query)
+    }
+
+    fn is_exempt(&self, query: &UpstreamQuery) -> bool {
+        query.checking_disabled || self.validation.state.is_exempt(&query.name)
     }
 
     /// The error text for clients if no upstream works.

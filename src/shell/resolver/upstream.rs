@@ -256,6 +256,13 @@ impl Upstream {
         self.scope.validates(&self.signatures)
     }
 
+    /// Waits briefly for the first probe, if it is unknown whether the upstream supplies signatures.
+    pub(super) async fn await_verdict(&self) {
+        if self.scope.verdict(&self.signatures).is_none() {
+            self.signatures.await_probe(|_, _| false).await;
+        }
+    }
+
     /// Whether the upstream is suspect or fails because its answers are bogus.
     pub(super) fn has_bogus_answers(&self) -> bool {
         self.health.lock().trouble().is_some_and(|trouble| trouble.fault.is_bogus())

@@ -222,6 +222,28 @@ fn an_unvalidated_upstream_answers_only_while_the_validated_ones_fail() {
 
 #[test]
 #[ignore = "needs root: makes a network namespace"]
+fn the_first_query_goes_to_the_upstream_that_can_be_validated() {
+    let internet = with_routers("first");
+    let _node = internet.node(FIRST, &["--upstream", NO_DNSSEC, "--upstream", ROUTER]);
+    until("a validated answer", || verdict(&internet, FIRST, "www.good.alfa") == "secure");
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn an_expired_answer_without_validation_does_not_replace_a_bogus_one() {
+    let internet = with_routers("stale");
+    let node = internet.node(FIRST, &[]);
+    output(&node, "settings set resolver.max-ttl 1");
+    output(&node, &format!("settings set resolver.upstreams {SLOW_NAMES}"));
+    strip_signatures(&internet, true);
+    output(&node, &format!("settings set resolver.fallback {ROUTER}"));
+    assert_eq!(verdict(&internet, FIRST, "nas.expired.alfa"), "insecure");
+    strip_signatures(&internet, false);
+    until("the bogus answer", || verdict(&internet, FIRST, "nas.expired.alfa") == "SERVFAIL");
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
 fn a_new_router_that_fails_the_probe_can_be_accepted() {
     let internet = with_routers("noroot");
     let mut node = internet.node(FIRST, &["--upstream", NO_ROOT]);

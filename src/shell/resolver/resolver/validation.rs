@@ -14,7 +14,11 @@ use crate::zone::{Name, RecordType};
 impl Resolver {
     /// Flushes the answers that would differ with the new rules and verdicts.
     pub(in crate::resolver) fn follow_rules(&self, previous: &ValidationRules, rules: &ValidationRules) {
-        if self.routes.signatures.iter().filter(|upstream| upstream.follow_verdict()).count() > 0 {
+        let upstreams = &self.routes.signatures;
+        // An upstream that is validated from now on has precedence over those that have answered without validation.
+        let is_outranked =
+            !rules.signing.is_subset(&previous.signing) && upstreams.iter().any(|it| it.is_used_unvalidated());
+        if upstreams.iter().filter(|upstream| upstream.follow_verdict()).count() > 0 || is_outranked {
             self.remove_answers(|_, _| true);
         }
         for domain in previous.negative_anchors.symmetric_difference(&rules.negative_anchors) {

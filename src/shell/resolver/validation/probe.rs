@@ -20,7 +20,7 @@ const PROBE_TIME: Duration = Duration::from_secs(2);
 
 /// The result of a probe.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Probed {
+pub(in crate::resolver) enum Probed {
     Signed,
     /// The root's SOA record has a signature, but keys or DS records do not arrive.
     Incomplete,

@@ -168,10 +168,15 @@ impl UpstreamSignatures {
         // A resolver that knows DNSSEC copies the DO bit (RFC 3225 §3).
         } else if response.opt().is_some_and(|opt| opt.dnssec_ok()) {
             let is_due = |probed, age| probed == Probed::Undecided && age >= LONG_PAUSE || probed == Probed::Signed;
-            let (began, result) = self.probe_if(is_due);
-            if began.elapsed() < PROBE_WAIT {
-                let _ = timeout_at(began + PROBE_WAIT, result_of(result)).await;
-            }
+            self.await_probe(is_due).await;
+        }
+    }
+
+    /// Waits for a probe that has just begun. See [`Self::probe_if`].
+    pub(in crate::resolver) async fn await_probe(self: &Arc<Self>, is_due: impl Fn(Probed, Duration) -> bool) {
+        let (began, result) = self.probe_if(is_due);
+        if began.elapsed() < PROBE_WAIT {
+            let _ = timeout_at(began + PROBE_WAIT, result_of(result)).await;
         }
     }
 
