@@ -119,7 +119,7 @@ impl MatchClients {
                     inner.add_list(list, acls, depth + 1)?;
                     self.add_nested(&inner, is_included);
                 }
-                (["none"], _) => self.add(ANY, false),
+                (["none"], _) => self.add(ANY, !is_included),
                 (["any"], _) => self.add(ANY, is_included),
                 (["localhost"], _) => self.add(&["127.0.0.1", "::1"], is_included),
                 (["key", name], _) => {

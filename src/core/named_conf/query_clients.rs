@@ -35,7 +35,7 @@ impl QueryClients {
         QueryClients { left_out: BTreeSet::from([part.to_owned()]), ..QueryClients::default() }
     }
 
-    /// Those whose queries reach a view. `keys` are further keys that select it.
+    /// Those whose queries reach the only view. `keys` are those that select it.
     pub(super) fn within<'k>(
         mut self,
         reach: &mut ViewReach<'_>,
@@ -49,6 +49,19 @@ impl QueryClients {
             *networks = common(networks, reach.networks(key.as_ref()));
         }
         self
+    }
+
+    /// Those whose queries reach one of several views. On a node the address selects the view of a query, so a key must not apply
+    /// at the addresses of other views.
+    pub(super) fn among_views(self, reach: &mut ViewReach<'_>) -> QueryClients {
+        let mut clients = self.within(reach, std::iter::empty());
+        for (key, networks) in &mut clients.networks {
+            let own = common(networks, reach.networks(None));
+            let lost = key.as_ref().filter(|_| own != *networks);
+            clients.left_out.extend(lost.map(|key| format!("the key {key} from the networks of other views")));
+            *networks = own;
+        }
+        clients
     }
 
     fn unsigned(&self) -> &[IpNet] {

@@ -326,6 +326,8 @@ fn the_rules_of_a_restricted_zone_allow_no_client_that_bind_refuses() {
         (zone("{ localnets; lan; }; 192.0.2.7;"), "10.0.0.0/8 192.0.2.7/32", false),
         (zone("192.0.2.7; !localnets; lan;"), "192.0.2.7/32", false),
         (zone("!{ !lan; any; }; key k;"), "10.0.0.0/8#k.", true),
+        (zone("!{ !none; }; any;"), "", true),
+        (view("in", "key k; lan;", "key k;") + &view("out", "any;", "none;"), "10.0.0.0/8#k.", false),
         (view("in", "lan;", "key k;") + &view("out", "any;", "none;"), "10.0.0.0/8#k.", true),
         (
             view("in", "lan; key k;", "any;").replace("primary;", "secondary; primaries { 192.0.2.1; };"),

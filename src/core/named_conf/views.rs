@@ -91,8 +91,7 @@ fn unite_clients(views: &[BindView], reaches: &mut [ViewReach<'_>], zones: &mut 
     for (view, reach) in views.iter().zip(reaches) {
         for zone in &view.server.zones {
             if let Some(all) = clients.get_mut(&zone.origin) {
-                // Here the address selects the view of a query, so a key that selects it in BIND would get another one's records.
-                all.extend(zone.clients.clone().within(reach, std::iter::empty()));
+                all.extend(zone.clients.clone().among_views(reach));
             }
         }
     }
