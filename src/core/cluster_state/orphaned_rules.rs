@@ -28,7 +28,8 @@ impl OrphanedRules {
             _ => None,
         };
         let orphans = |zone: Name| {
-            let deleted = DeletedZone::last_of(&zone, tables).filter(|it| !it.is_restored)?;
+            let deleted =
+                tables.with_prefix::<DeletedZone>(&format!("{zone} ")).into_iter().rfind(|it| !it.is_restored)?;
             let grants = Some(grants(&zone, &zone_notes(zones, &zone))).filter(|grants| !grants.is_empty())?;
             let (outdated, current): (Vec<_>, Vec<_>) =
                 grants.into_iter().partition(|(_, known)| known.is_some_and(|known| known < deleted.generation));

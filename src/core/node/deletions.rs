@@ -54,7 +54,10 @@ impl NodeState {
                 row.seen = zone.state().version().to_pairs();
                 row.deletions.push(Deletion { node, content, version: row.seen.clone() });
             }
-            rows.push(RowChange::put(&row));
+            // An undo on a node of 0.2.0 would not mark the row of a secondary zone as restored.
+            if !row.deletions.is_empty() || !self.may_have_previous_member() {
+                rows.push(RowChange::put(&row));
+            }
         }
         EntryChange::Rows(rows)
     }

@@ -100,7 +100,11 @@ fn only_a_restored_zone_inherits_a_transfer_rule_that_was_concurrent_with_a_dele
 
 #[test]
 fn a_transfer_rule_that_was_concurrent_with_the_replacement_of_its_zone_permits_nothing_until_it_is_set_again() {
-    for (creation, is_ignored) in [("zone add example.test", true), ("undo", false)] {
+    for (creation, is_ignored) in [
+        ("zone add example.test", true),
+        ("undo", false),
+        ("zone add example.test\nzone remove example.test --yes\nundo", true),
+    ] {
         let cluster = Cluster::start(2);
         let grant = |node: &Node| set_metadata(node, "ALLOW-AXFR-FROM", "10.0.0.0/16");
         cluster.apart(|side, node| match side {
