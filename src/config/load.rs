@@ -127,6 +127,8 @@ pub struct DnsConfig {
     pub drain_file: Option<PathBuf>,
     /// The networks that may transfer zones.
     pub allow_transfer: Vec<IpNet>,
+    /// Whether they may transfer private zones too. The default does not permit that, because it includes every local user.
+    pub transfers_private: bool,
     /// Which secondaries are notified of changed zones.
     pub notify: NotifyMode,
     /// Secondaries that are notified of every zone.
@@ -387,6 +389,7 @@ fn read_dns(layers: &mut Layers<'_>) -> DnsConfig {
         service_sites: layers.list(DNS_SERVICE_SITES, Vec::new()),
         drain_file: layers.maybe(DNS_DRAIN_FILE),
         allow_transfer: layers.list(DNS_ALLOW_TRANSFER, loopback()),
+        transfers_private: layers.is_set(DNS_ALLOW_TRANSFER),
         notify: layers.one(DNS_NOTIFY, NotifyMode::default()),
         also_notify: layers.list(DNS_ALSO_NOTIFY, Vec::new()),
         // 512 is the smallest size that clients accept (RFC 1035 §4.2.1).

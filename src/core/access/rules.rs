@@ -119,9 +119,13 @@ impl Access {
 
     /// Whether a client may learn the result of a prerequisite: it may query the zone or update the name, or it tests the SOA record.
     pub fn may_test(&self, requester: &Requester, zone: &Name, prerequisite: &Prerequisite) -> bool {
+        use Prerequisite::{NameInUse, NameNotInUse, RrsetExists, RrsetIs, RrsetMissing};
         let (key, name) = (requester.key.as_ref(), prerequisite.name());
-        name == zone
-            && matches!(prerequisite, Prerequisite::NameInUse(_) | Prerequisite::RrsetExists(_, RecordType::SOA))
+        let is_about_soa = match prerequisite {
+            NameInUse(_) | NameNotInUse(_) => true,
+            RrsetExists(_, rtype) | RrsetMissing(_, rtype) | RrsetIs(_, rtype, _) => *rtype == RecordType::SOA,
+        };
+        name == zone && is_about_soa
             || self.may_query(zone, key, requester.address, &|| false)
             || self.covering(requester, ClientAction::Update, zone).any(|rule| rule.records().covers_name(key, name))
     }

@@ -71,7 +71,7 @@ pub struct SecondarySettings {
     pub notify: NotifyMode,
     /// The secondaries that are notified of every zone, and of the private ones that they may transfer.
     pub also_notify: Vec<SecondaryAddress>,
-    /// The networks that may transfer all zones.
+    /// The networks that may transfer all zones, also the private ones.
     pub allow_transfer: Vec<IpNet>,
     /// The addresses on which this node answers. Secondaries accept messages only from their primaries, so it sends them
     /// from these.

@@ -61,8 +61,9 @@ impl Responder {
         let zone = name.map(|name| {
             zones.find(name.as_wire()).filter(|_| !is_origin(&name)).map_or(name, |zone| zone.origin().clone())
         });
-        let is_listed = self.policy.load().allow_transfer.contains(checked.requester.address);
-        let Some((updates, zone)) = self.updates().zip(zone) else { return is_listed };
+        let (policy, client) = (self.policy.load(), checked.requester.address);
+        let Some((updates, zone)) = self.updates().zip(zone) else { return policy.allow_transfer.contains(client) };
+        let is_listed = policy.is_listed(client, &zone);
         match asks_for_transfer(&checked.message) {
             // A rule is also in use if the setting allows the client: it selects the view.
             true => updates.is_allowed(&checked.requester, ClientAction::Transfer, &zone, is_listed),

@@ -73,6 +73,7 @@ pub(super) struct Endpoints {
 pub(super) struct AnswerPolicy {
     pub(super) server: Arc<Server>,
     pub(super) allow_transfer: Networks,
+    transfers_private: bool,
     versions: Option<ServedVersions>,
     /// Executes updates, and knows the keys and rules.
     updates: Option<Arc<Updates>>,
@@ -105,6 +106,7 @@ impl AnswerPolicy {
         AnswerPolicy {
             server,
             allow_transfer: Networks::new(&config.allow_transfer),
+            transfers_private: config.transfers_private,
             versions: config.versions.clone(),
             updates: before.and_then(|policy| policy.updates.clone()),
             allow_resolve: Networks::new(config.resolver.as_ref().map_or(&[], |resolver| &resolver.settings().allow)),
@@ -116,13 +118,19 @@ impl AnswerPolicy {
             query_log,
         }
     }
+
+    /// Whether `dns.allow-transfer` lets a client transfer a zone.
+    pub(super) fn is_listed(&self, client: IpAddr, zone: &Name) -> bool {
+        let is_private = || self.updates.as_ref().is_some_and(|updates| updates.access().private.contains(zone));
+        self.allow_transfer.contains(client) && (self.transfers_private || !is_private())
+    }
 }
 
 impl TransferAcl for AnswerPolicy {
     fn may_transfer(&self, client: IpAddr, zone: &Name) -> bool {
         let requester = Requester { key: None, address: client };
         let has_rule = |updates: &Arc<Updates>| updates.access().allows(&requester, ClientAction::Transfer, zone);
-        self.allow_transfer.contains(client) || self.updates.as_ref().is_some_and(has_rule)
+        self.is_listed(client, zone) || self.updates.as_ref().is_some_and(has_rule)
     }
 }
 

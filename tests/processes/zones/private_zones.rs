@@ -73,13 +73,36 @@ fn a_key_allows_queries_and_nsupdate_finds_the_zone_with_its_key() {
 
     // Prerequisites tell nothing about the names that the key may not update.
     command(&node, "access remove dhcp update example.test\naccess add dhcp update example.test pc.example.test");
-    let outcomes = ["yxdomain pc.", "yxdomain www.", "yxdomain absent.", "yxrrset "].map(|test| {
-        let rtype = if test.starts_with("yxrrset") { "NS" } else { "" };
+    let outcomes = ["yxdomain pc.", "yxdomain www.", "yxdomain absent.", "yxrrset ", "nxrrset "].map(|test| {
+        let rtype = match test {
+            "yxrrset " => "NS",
+            "nxrrset " => "SOA",
+            _ => "",
+        };
         let update = format!("prereq {test}example.test {rtype}\nupdate add pc.example.test 60 A 10.0.0.7");
         fs::write(&script, format!("{server}\nlocal {OUTSIDE}\n{update}\nsend\n")).expect("the directory is ours");
         said(&run("nsupdate", &["-y", key("dhcp"), text(&script)])).contains("REFUSED")
     });
-    assert_eq!(outcomes, [false, true, true, true]);
+    assert_eq!(outcomes, [false, true, true, true, false]);
+}
+
+#[test]
+fn a_local_user_transfers_a_private_zone_only_if_the_setting_or_a_rule_says_so() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    let gets_soa = || {
+        ["AXFR", "IXFR=1 +notcp", "SOA"].map(|query| {
+            let line = format!("@{} -p {} +noall +answer example.test {query}", node.dns.ip(), node.dns.port());
+            said(&run("dig", &Vec::from_iter(line.split(' ')))).contains("SOA")
+        })
+    };
+    assert_eq!(gets_soa(), [true; 3]);
+    command(&node, "zone set example.test private");
+    assert_eq!(gets_soa(), [false; 3]);
+    command(&node, "access add 127.0.0.1 transfer example.test");
+    assert_eq!(gets_soa(), [true; 3]);
+    command(&node, "access remove 127.0.0.1 transfer example.test\nsettings add dns.allow-transfer 192.0.2.7");
+    until("the setting", || gets_soa() == [true; 3]);
 }
 
 #[test]
