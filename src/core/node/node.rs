@@ -358,7 +358,7 @@ impl Node {
             Ok(Datagram::Extension(Extension::Unreached { from, peers })) => state.on_unreached(from, peers),
             Ok(Datagram::Confirmation(message)) => {
                 if let Some(from) = self.edits.on_confirmation(state, message) {
-                    self.sync.ask(state, from);
+                    self.sync.ask_urgently(state, from);
                 }
             }
             Ok(Datagram::Question(question)) => self.inquiries.on_question(state, question),

@@ -26,6 +26,17 @@ const SMALL_ROSTER_AGAIN: Duration = Duration::from_millis(500);
 impl Synchronisation {
     /// Begins a session with a member, or notes that one is wanted.
     pub(in crate::node) fn ask(&mut self, state: &mut NodeState, peer: SocketAddr) {
+        self.begin(state, peer, Session::default());
+    }
+
+    /// The same for a member whose client waits for this node. A request from a short partition, in which nobody was declared down,
+    /// would block all sessions with the member until it times out.
+    pub(in crate::node) fn ask_urgently(&mut self, state: &mut NodeState, peer: SocketAddr) {
+        let is_retry = self.sessions.cancel_stalled(peer, state.out.now().mono).is_some();
+        self.begin(state, peer, Session { is_retry, ..Session::default() });
+    }
+
+    fn begin(&mut self, state: &mut NodeState, peer: SocketAddr, session: Session) {
         if !self.sessions.admit(peer) {
             return;
         }
@@ -34,7 +45,6 @@ impl Synchronisation {
         let is_roster_wanted = known.is_roster_wanted;
         let is_small = state.membership.alive_count() <= SMALL_CLUSTER;
         let recently = self.sessions.roster_asked.is_some_and(|at| now < at + ROSTER_AGAIN);
-        let session = Session::default();
         if is_roster_wanted && (is_small || !recently) {
             self.sessions.roster_asked = Some(now);
             let request = Request::Members(Box::new(state.swim.read(|membership| membership.digest())));
@@ -68,7 +78,7 @@ impl Synchronisation {
         request: Request,
     ) {
         let id = state.next_request();
-        session.request = id;
+        (session.request, session.sent) = (id, state.out.now().mono);
         session.ahead.clear();
         session.step = step;
         self.sessions.put(to, session);

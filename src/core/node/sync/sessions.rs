@@ -15,6 +15,9 @@ use crate::replica::{IncarnationId, Summary};
 /// The most sessions at once. Each may hold a zone's state in memory.
 const MAX_SESSIONS: usize = 4;
 
+/// The time without a response after which a request may be lost, although its timeout has not passed.
+const STALLED: Duration = Duration::from_secs(1);
+
 /// The plain payload of a response, or why there is none.
 pub(super) type RequestResult = Result<Vec<u8>, String>;
 
@@ -22,6 +25,10 @@ pub(super) type RequestResult = Result<Vec<u8>, String>;
 #[derive(Debug, Default)]
 pub(super) struct Session {
     pub(super) request: RequestId,
+    /// When the request was sent.
+    pub(super) sent: Duration,
+    /// Whether the session replaces a stalled one. It is not replaced in turn, so that a slow peer can finish it.
+    pub(super) is_retry: bool,
     /// Requests for the chunks after the one that is awaited, with the responses that came early.
     pub(super) ahead: VecDeque<(RequestId, Option<RequestResult>)>,
     pub(super) step: SessionStep,
@@ -85,6 +92,13 @@ impl Sessions {
     /// Takes out the session with `peer`. Its responses are ignored from now on.
     pub(super) fn cancel(&mut self, peer: SocketAddr) -> Option<Session> {
         self.active.remove(&peer)
+    }
+
+    /// Takes out the session with `peer` if its request seems lost. Chunks can take long, and are awaited.
+    pub(super) fn cancel_stalled(&mut self, peer: SocketAddr, now: Duration) -> Option<Session> {
+        let is_stalled =
+            |it: &Session| !it.is_retry && it.sent + STALLED <= now && !matches!(it.step, SessionStep::Chunks(_));
+        self.active.extract_if(peer..=peer, |_, session| is_stalled(session)).next().map(|(_, session)| session)
     }
 
     /// Keeps a response that came before its turn. Gives back any other.
