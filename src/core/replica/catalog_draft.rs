@@ -17,6 +17,8 @@ pub struct CatalogDraft {
     created: Vec<ZoneReplica>,
     /// A note about each change, for the history.
     notes: Vec<String>,
+    /// The lowest serial of the catalog after the edit.
+    serial: Option<u32>,
 }
 
 impl CatalogDraft {
@@ -25,9 +27,14 @@ impl CatalogDraft {
         CatalogDraft { changes, ..CatalogDraft::default() }
     }
 
+    /// Only raises the catalog's serial.
+    pub fn of_serial(serial: u32) -> CatalogDraft {
+        CatalogDraft { serial: Some(serial), ..CatalogDraft::default() }
+    }
+
     /// Whether there is nothing to change.
     pub fn is_empty(&self) -> bool {
-        self.changes.is_empty()
+        self.changes.is_empty() && self.serial.is_none()
     }
 
     /// Adds changes of rows or observations.
@@ -124,12 +131,12 @@ impl Replica {
             Change::Add(record) => self.get(Catalog::member(&record.owner, record.rtype, &record.rdata)?.incarnation),
             _ => None,
         });
-        CatalogDraft { created: listed.cloned().collect(), changes, notes: Vec::new() }
+        CatalogDraft { created: listed.cloned().collect(), changes, ..CatalogDraft::default() }
     }
 
     /// Stages the edit.
     pub fn stage_draft(&mut self, draft: CatalogDraft, by: Author) -> Result<Staged, StageError> {
-        let CatalogDraft { changes, mut created, notes } = draft;
+        let CatalogDraft { changes, mut created, notes, serial } = draft;
         // A repetition can list zones that are still stored.
         created.retain(|zone| self.get(zone.state().incarnation()).is_none());
         // Only the entry of the configuration may describe all parts. Without one, the entry of each zone describes itself.
@@ -138,7 +145,7 @@ impl Replica {
             2.. if !changes.iter().filter_map(Change::owner).map(Name::as_wire).any(is_configuration) => String::new(),
             _ => notes.join(", "),
         };
-        let mut staged = self.stage_catalog(&changes, by.noting(note))?;
+        let mut staged = self.stage_catalog_with(&changes, serial, by.noting(note))?;
         staged.writes.extend(created.iter_mut().map(|zone| zone.checkpoint(None)));
         staged.created = created;
         Ok(staged)

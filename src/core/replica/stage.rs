@@ -209,7 +209,17 @@ impl Replica {
 
     /// Stages one edit of the catalog.
     pub(super) fn stage_catalog(&mut self, changes: &[Change], by: Author) -> Result<Staged, StageError> {
-        let request = EditRequest { changes, mode: EditMode::Unordered, serial: None, source: &by.source };
+        self.stage_catalog_with(changes, None, by)
+    }
+
+    /// The same with a lowest serial.
+    pub(super) fn stage_catalog_with(
+        &mut self,
+        changes: &[Change],
+        serial: Option<u32>,
+        by: Author,
+    ) -> Result<Staged, StageError> {
+        let request = EditRequest { changes, mode: EditMode::Unordered, serial, source: &by.source };
         let mut group = self.stage(self.catalog_id(), &[request], by.actor, by.wall_ms)?;
         group.outcomes.pop().expect("one outcome for one edit")?;
         Ok(group.staged.unwrap_or_default())

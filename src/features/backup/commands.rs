@@ -92,7 +92,8 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Exit, CommandFailure> {
     let Some(data) = &args.data else { return show(&args.file, &backup, args.json.json, "whole") };
     backup.restore(data)?;
     private_file::create(&data.join(RESTORE_FILE))
-        .and_then(|_| give_to_service(data))
+        .and_then(|mut file| write!(file, "{}", backup.head.taken_ms).and_then(|()| file.sync_all()))
+        .and_then(|()| give_to_service(data))
         .map_err(|error| cannot_write(data, &error))?;
     show(&args.file, &backup, args.json.json, &format!("restored into {}", data.display()))
 }

@@ -80,7 +80,9 @@ fn a_backup_taken_while_edits_go_on_becomes_a_node_of_its_own() {
     until("the zone to be served", || has(&restored, "before4"));
     assert!(!has(&restored, "after"));
     let serial = &listed["zones"][0]["serial"];
-    until("the serial of the backup", || restored.zone(ORIGIN).is_some_and(|zone| zone["serial"] == *serial));
+    let last = node.zone(ORIGIN).expect("the zone")["serial"].as_u64();
+    assert!(serial.as_u64() < last);
+    until("a serial above the original's", || restored.zone(ORIGIN).is_some_and(|zone| zone["serial"].as_u64() > last));
     let during = (0..10).map(|i| has(&restored, &format!("during{i}"))).collect::<Vec<_>>();
     assert!(during.is_sorted_by(|a, b| a >= b), "a later edit without an earlier one: {during:?}");
     add(&restored, "own");
@@ -93,6 +95,38 @@ fn a_backup_taken_while_edits_go_on_becomes_a_node_of_its_own() {
     until("both to have all", || has(&node, "own") && has(&restored, "after") && has(&restored, "during9"));
     for log in [node.log(), restored.log()] {
         assert!(!log.contains("ERROR"), "{log}");
+    }
+}
+
+#[test]
+fn each_restore_raises_the_serials_above_all_that_were_served() {
+    let scene = Scene::new();
+    let mut node = scene.serving_node("original");
+    node.told(&["view", "add", "inside", "10.0.0.0/8"]);
+    node.told(&["zone", "add", "only.test", "--ns", "ns.test.", "--view", "inside"]);
+    node.told(&["block", "ads.example"]);
+    let file = scene.path("cluster.bak");
+    node.told(&["backup", text(&file)]);
+    let serials = |node: &Node| {
+        let catalog = lookup(node.dns, "catalog.grapevine.invalid.", RecordType::SOA);
+        let of_catalog = catalog.first().and_then(|soa| soa.split(' ').nth(2)?.parse().ok());
+        let serial = |origin| node.zone(origin).and_then(|zone| zone["serial"].as_u64());
+        [serial(ORIGIN), serial("only.test.@inside"), serial("rpz"), of_catalog]
+    };
+    for name in ["first", "second"] {
+        add(&node, name);
+        node.told(&["record", "add", "only.test.@inside", name, "A", "10.0.0.1"]);
+        node.told(&["block", &format!("{name}.example")]);
+        for number in 0..3 {
+            node.told(&["zone", "add", &format!("{name}{number}.test"), "--ns", "ns.test."]);
+        }
+        let last = serials(&node);
+        node.terminate();
+        node = scene.node(name);
+        assert!(run(PROGRAM, &["restore", text(&file), "--data", text(&node.data)]).status.success());
+        node.start();
+        until("higher serials", || serials(&node).iter().zip(&last).all(|(now, last)| last.is_some() && now > last));
+        until("the end of the restore", || !node.data.join("restored").exists());
     }
 }
 
