@@ -69,6 +69,8 @@ pub enum NoteKind {
     Download,
     /// The time of the last restore from a backup, in milliseconds since 1970.
     Restore,
+    /// The device that last had each address which the configuration names.
+    Holder,
 }
 
 impl NoteKind {
@@ -82,6 +84,7 @@ impl NoteKind {
             NoteKind::Tentative => "tentative",
             NoteKind::Download => "download",
             NoteKind::Restore => "restore",
+            NoteKind::Holder => "holder",
         };
         below_ext(label)
     }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::holders::HolderJob;
 use super::leases::follow_leases;
 use super::neighbour_table::follow_neighbours;
 use super::sharing::{ListEnds, ShareEnds};
@@ -40,6 +41,8 @@ impl Feature for DevicesFeature {
 
     fn start(self: Arc<Self>, config: &Config, parts: &mut Parts, tasks: &mut Tasks) {
         self.reconfigure(config);
+        self.recall_holders();
+        tasks.spawn_job(HolderJob(Arc::clone(&self)));
         tasks.spawn_until_stop("the neighbour table", follow_neighbours(self.known.clone()));
         tasks.spawn_until_stop("the lease files", follow_leases(self.known.clone(), self.leases.subscribe()));
         tasks.spawn_until_stop("the devices of clients", self.share_sightings(parts.take()));

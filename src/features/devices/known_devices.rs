@@ -29,6 +29,9 @@ const MAX_NEWS: usize = 4096;
 /// How long a query waits for the MAC address of its client. In a wireless network, a phone that sleeps takes a while.
 const NEIGHBOUR_TIME: Duration = Duration::from_millis(300);
 
+/// The time of a sighting from before a restart, which every other one overrides.
+const RECALLED_S: u64 = 0;
+
 /// A sighting, or the end of an address.
 pub(super) type DeviceNews = (Sighting, Option<AddressEnd>);
 
@@ -252,13 +255,31 @@ impl KnownDevices {
         let is_new = self.table.lock().get(seen.address).is_none_or(|known| {
             seen.hardware.is_some_and(|hardware| known.hardware != Some(hardware))
                 || seen.host.is_some() && known.host != seen.host
-                || matches!(known.end, Some((AddressEnd::Idle, _)))
+                || matches!(known.end, Some((AddressEnd::Idle, _) | (_, RECALLED_S)))
         });
         if is_new {
             let changed = self.table.lock().learn(&seen, now_s);
             self.refresh(&changed);
             self.arrivals.notify_waiters();
             self.tell(seen);
+        }
+    }
+
+    /// The device that has an address, or had it last. Without a sighting, that is the one noted earlier. A router is none.
+    pub(super) fn holder_of(&self, address: IpAddr, noted: Option<HardwareAddress>) -> Option<HardwareAddress> {
+        let table = self.table.lock();
+        let Some(holder) = table.get(address).and_then(|known| known.hardware) else { return noted };
+        (!table.is_shared(holder) && table.behind_repeater(address).is_none()).then_some(holder)
+    }
+
+    /// Records that a device had an address before a restart, unless a device has been seen there since.
+    pub(super) fn recall(&self, address: IpAddr, holder: HardwareAddress) {
+        let seen = Sighting { address, hardware: Some(holder), host: None, seen_s: RECALLED_S };
+        let mut table = self.table.lock();
+        if table.get(address).is_none_or(|known| known.hardware.is_none()) {
+            let changed = [table.learn(&seen, now_s()), table.end(&seen, AddressEnd::Released, now_s())].concat();
+            drop(table);
+            self.refresh(&changed);
         }
     }
 

@@ -10,6 +10,7 @@
 pub(crate) mod commands;
 mod feature;
 pub(crate) mod handlers;
+mod holders;
 mod host_names;
 mod known_devices;
 mod lease_file;

@@ -56,6 +56,7 @@ impl DevicesFeature {
     /// Learns the devices from the stored leases and from one member. After a restart, it waits a moment for the first member.
     pub(crate) async fn catch_up(&self) {
         let (mut status, deadline) = (self.cluster.status_handle.members().await, Instant::now() + ASK_AGAIN);
+        self.recall_holders();
         self.known.learn(&leases_of_others(&self.cluster.zones.load(), &status.name));
         while status.rejoining && others(&status).next().is_none() && Instant::now() < deadline {
             sleep(MEMBER_POLL).await;

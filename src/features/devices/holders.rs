@@ -1,0 +1,97 @@
+//! Remembers the device that last had each address which a group or a rule names, so that these still apply to it at another
+//! address after all nodes have restarted. The holders are notes in the catalog: `ADDRESS MAC`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::state::DevicesFeature;
+use crate::blocking::{GroupMember, device_rules, policy_zone};
+use crate::cluster::CommandFailed;
+use crate::cluster::jobs::{Job, Owner};
+use crate::cluster_state::ClusterSnapshot;
+use crate::net::HardwareAddress;
+use crate::node::Command;
+use crate::pace::pause_after;
+use crate::replica::{NoteKind, catalog_notes};
+use crate::zone::catalog_name;
+
+/// The shortest pause between two runs.
+const PAUSE: Duration = Duration::from_secs(1);
+/// The pause after a change. Two devices that use one address in turns must not fill the catalog's log.
+const PAUSE_AFTER_CHANGE: Duration = Duration::from_secs(2);
+
+/// Keeps the notes equal to the devices that one member knows.
+pub(super) struct HolderJob(pub(super) Arc<DevicesFeature>);
+
+/// The addresses that groups, named devices and rules name, with the versions of the catalog and of `rpz` that they are from.
+#[derive(Clone, Default)]
+pub(super) struct NamedAddresses {
+    versions: [Option<[u8; 8]>; 2],
+    addresses: Arc<[IpAddr]>,
+}
+
+impl Job for HolderJob {
+    type Key = ();
+    type State = NamedAddresses;
+    type Error = CommandFailed;
+    const NAME: &'static str = "record of device addresses";
+
+    fn keys(&self, _: &ClusterSnapshot) -> Vec<()> {
+        vec![()]
+    }
+
+    fn owner(&self, (): &()) -> Owner {
+        Owner::hashed(&"holders")
+    }
+
+    async fn run(&self, (): &(), named: &mut NamedAddresses) -> Result<Duration, CommandFailed> {
+        let (zones, began) = (Arc::clone(&self.0.cluster.zones.load()), Instant::now());
+        named.update(&zones);
+        let notes = BTreeSet::from_iter(catalog_notes(&zones, NoteKind::Holder));
+        let noted = BTreeMap::from_iter(notes.iter().filter_map(|note| parse(note)));
+        let unlogged = Vec::from_iter(self.0.unlogged.borrow().iter().filter_map(GroupMember::address));
+        let note = |address: &IpAddr| {
+            let holder = self.0.known.holder_of(*address, noted.get(address).copied())?;
+            Some(format!("{address} {holder}"))
+        };
+        let wanted = BTreeSet::from_iter(named.addresses.iter().chain(&unlogged).filter_map(note));
+        if wanted == notes {
+            return Ok(pause_after(began.elapsed(), PAUSE));
+        }
+        let [remove, add] = [&notes - &wanted, &wanted - &notes].map(Vec::from_iter);
+        self.0.cluster.execute(Command::notes(NoteKind::Holder, remove, add)).await?;
+        Ok(PAUSE_AFTER_CHANGE)
+    }
+}
+
+impl NamedAddresses {
+    fn update(&mut self, zones: &ClusterSnapshot) {
+        let versions = [catalog_name(), policy_zone()].map(|origin| zones.get(&origin).map(|zone| zone.version()));
+        if std::mem::replace(&mut self.versions, versions) == versions {
+            return;
+        }
+        let blocking = zones.state().blocking();
+        let rules = zones.get(&policy_zone()).map(|zone| device_rules(zone)).unwrap_or_default();
+        let clients =
+            blocking.groups.iter().flat_map(|group| &group.clients).chain(rules.iter().map(|rule| &rule.client));
+        let of_devices = blocking.devices.iter().flat_map(|device| &device.addresses).copied();
+        self.addresses = clients.filter_map(GroupMember::address).chain(of_devices).collect();
+    }
+}
+
+impl DevicesFeature {
+    /// Learns the noted holders of the addresses that this node has not seen a device at.
+    pub(super) fn recall_holders(&self) {
+        let notes = catalog_notes(&self.cluster.zones.load(), NoteKind::Holder);
+        notes.iter().filter_map(|note| parse(note)).for_each(|(address, holder)| self.known.recall(address, holder));
+    }
+}
+
+fn parse(note: &str) -> Option<(IpAddr, HardwareAddress)> {
+    let (address, holder) = note.split_once(' ')?;
+    Some((address.parse().ok()?, holder.parse().ok()?))
+}
