@@ -1,7 +1,8 @@
-//! The facts about a list's downloads that its next owner needs. They are notes in the catalog: `LIST READ_MS REQUEST`.
+//! The facts about a list's downloads that its next owner needs. They are notes in the catalog: `LIST READ_MS REQUEST`, and
+//! `LIST source HASH` unless the last download was refused.
 //!
-//! Only the download that a user has requested may accept a list that has shrunk. The request stays in the configuration, so the
-//! node notes that it is served.
+//! A list that has shrunk is accepted only from a new source, or if a user requests a download after its refusal. The request stays
+//! in the configuration, so the node notes that it is served.
 
 use std::time::Duration;
 
@@ -16,30 +17,35 @@ use crate::replica::{NoteKind, catalog_notes};
 const MAX_AGE: Duration = Duration::from_secs(600);
 
 /// The last download of a list, on any node.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct LastDownload {
     /// When the source was last read, in milliseconds since 1970. 0 if never.
     pub(super) read_ms: u64,
     /// The last request that was served, see [`Blocklist::wanted`].
     pub(super) served: String,
+    /// Whether the zone is from the list's present source, and no download has been refused since.
+    pub(super) is_accepted: bool,
 }
 
 impl LastDownload {
     pub(super) fn of(list: &Blocklist, zones: &ClusterSnapshot) -> LastDownload {
         let read = |note: &String| {
             let (read_ms, served) = note.strip_prefix(&list.name)?.strip_prefix(' ')?.split_once(' ')?;
-            Some(LastDownload { read_ms: read_ms.parse().ok()?, served: served.to_owned() })
+            Some(LastDownload { read_ms: read_ms.parse().ok()?, served: served.to_owned(), is_accepted: false })
         };
         let latest = |a: LastDownload, b: LastDownload| LastDownload {
             read_ms: a.read_ms.max(b.read_ms),
             served: a.served.max(b.served),
+            ..a
         };
-        catalog_notes(zones, NoteKind::Download).iter().filter_map(read).reduce(latest).unwrap_or_default()
+        let notes = catalog_notes(zones, NoteKind::Download);
+        let last = notes.iter().filter_map(read).reduce(latest).unwrap_or_default();
+        LastDownload { is_accepted: notes.contains(&source_note(list)), ..last }
     }
 
-    /// Whether a user has requested a download that starts now.
-    pub(super) fn is_requested(&self, list: &Blocklist) -> bool {
-        list.wanted != self.served && is_recent(&list.wanted)
+    /// Whether a download that starts now may accept a list that has shrunk.
+    pub(super) fn may_shrink(&self, list: &Blocklist) -> bool {
+        !self.is_accepted && list.wanted != self.served && is_recent(&list.wanted)
     }
 
     /// Replaces the note about a list, and removes those about former lists. A failure does not stop the download.
@@ -47,11 +53,17 @@ impl LastDownload {
         let mut remove = catalog_notes(&cluster.zones.load(), NoteKind::Download);
         let is_other = |name: &str| name != list.name && cluster.zones.load().state().blocking().list(name).is_some();
         remove.retain(|note| !note.split(' ').next().is_some_and(is_other));
-        let add = vec![format!("{} {} {}", list.name, self.read_ms, self.served)];
+        let mut add = vec![format!("{} {} {}", list.name, self.read_ms, self.served)];
+        add.extend(self.is_accepted.then(|| source_note(list)));
         if let Err(error) = cluster.execute(Command::notes(NoteKind::Download, remove, add)).await {
             tracing::warn!(list = list.name, %error, "the download of a blocklist was not noted for the other nodes");
         }
     }
+}
+
+fn source_note(list: &Blocklist) -> String {
+    let hash = blake3::Hasher::new().update(list.shown_source().as_bytes()).update(&[list.purpose as u8]).finalize();
+    format!("{} source {}", list.name, &hash.to_hex()[..16])
 }
 
 fn is_recent(timestamp: &str) -> bool {

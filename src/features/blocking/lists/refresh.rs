@@ -211,11 +211,14 @@ impl Job for ListJob {
         let last = LastDownload::of(list, &cluster.zones.load());
         state.report.read_ms =
             state.report.read_ms.max(Some(last.read_ms).filter(|ms| *ms > 0 && state.input.has_zone));
-        let (may_shrink, last) = (last.is_requested(list), LastDownload { served: list.wanted.clone(), ..last });
+        let (may_shrink, last) = (last.may_shrink(list), LastDownload { served: list.wanted.clone(), ..last });
         if may_shrink {
             last.store(list, cluster).await;
         }
         let result = self.read(list, state, may_shrink).await;
+        if last.is_accepted && matches!(result, Err(RefreshError::Refused { .. })) {
+            LastDownload { is_accepted: false, ..last.clone() }.store(list, cluster).await;
+        }
         state.report.problem = result.as_ref().err().map(ToString::to_string);
         result.inspect_err(|error| {
             let message = error.to_string();
@@ -223,7 +226,7 @@ impl Job for ListJob {
             tracing::warn!(list = name, source, problem, "a blocklist was not refreshed and stays as it is");
         })?;
         (state.report.read_ms, state.input.has_zone) = (Some(wall_ms()), true);
-        LastDownload { read_ms: wall_ms(), ..last }.store(list, cluster).await;
+        LastDownload { read_ms: wall_ms(), is_accepted: true, ..last }.store(list, cluster).await;
         Ok(REFRESH_EVERY)
     }
 }
