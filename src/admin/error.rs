@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::error_code::ErrorCode;
 use super::remedy::Remedy;
+use crate::cluster_state::ClusterSnapshot;
 use crate::node::CommandError;
 use crate::replica::HistoryError;
 use crate::tables::{ChangeRefused, TableError};
@@ -54,6 +55,11 @@ impl ApiError {
         self.subject.as_ref()
     }
 
+    /// The same error with a code of its own, and the zone or the name that it concerns.
+    pub(crate) fn about(self, code: ErrorCode, subject: Name) -> ApiError {
+        ApiError { code, subject: Some(subject), ..self }
+    }
+
     /// The same error with another message.
     pub(crate) fn saying(self, message: String) -> ApiError {
         ApiError { message, ..self }
@@ -67,6 +73,24 @@ impl ApiError {
     /// The HTTP status.
     pub(crate) fn status(&self) -> StatusCode {
         self.status
+    }
+
+    /// Improves the error about a missing zone, if views have that zone.
+    pub(crate) fn with_views(self, zones: &ClusterSnapshot) -> ApiError {
+        let is_missing = |zone: &&Name| self.code == ErrorCode::NoSuchZone && zones.get(zone).is_none();
+        let Some(zone) = self.subject.as_ref().filter(is_missing) else { return self };
+        let views = Vec::from_iter(zones.overlays_of(zone).filter_map(|it| Some(it.origin().view()?.to_string())));
+        let message = match &views[..] {
+            [] => return self,
+            [view] => format!("the zone {zone} exists only in the view {view}; add `--view {view}`"),
+            views => format!("the zone {zone} exists only in the views {}; add `--view VIEW`", views.join(", ")),
+        };
+        self.saying(message)
+    }
+
+    /// The error about a zone that does not exist.
+    pub(crate) fn no_zone(zones: &ClusterSnapshot, origin: &Name) -> ApiError {
+        ApiError::from(CommandError::NoSuchZone(origin.clone())).with_views(zones)
     }
 
     /// Appends advice to the message.

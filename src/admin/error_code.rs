@@ -46,6 +46,8 @@ pub(crate) enum ErrorCode {
     RequestReused,
     /// The name has no block or allow rule.
     NoSuchRule,
+    /// A local name would be in a zone of the cluster, which is the subject.
+    InZone,
     /// Any other error, also one of a later release.
     #[default]
     #[serde(other)]

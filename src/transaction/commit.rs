@@ -11,15 +11,15 @@ use super::outcome::{ChangedSet, Edited};
 use super::plan::{PartsOrigin, Plan, is_single_deployment};
 use super::saves::Saves;
 use super::state::Transactions;
-use crate::admin::{ApiError, Caller};
+use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{BlockingChange, new_policy_zone};
 use crate::cluster::source_of;
-use crate::cluster_state::EntryChange;
+use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::host::wall_ms;
 use crate::node::{Applied, Part, Transaction, Wait};
 use crate::replica::{EditOrigin, EditSource};
-use crate::tables::{Irreversible, RowChange};
-use crate::zone::{Change, Name, catalog_name};
+use crate::tables::{ChangedRow, Irreversible, RowChange};
+use crate::zone::{Change, Name, ZoneDelta, catalog_name};
 
 /// The options that few callers need.
 #[derive(Default)]
@@ -92,7 +92,8 @@ impl Transactions {
             self.settle_before_deletion(&parts).await;
         }
         let before = Arc::clone(&self.cluster.zones.load());
-        let (results, catalog_changes) = self.store(caller, transaction, full_wait).await?;
+        let (results, catalog_changes) =
+            self.store(caller, transaction, full_wait).await.map_err(|error| error.with_views(&before))?;
         drop((lock, translating));
 
         let deadline = wait.map(|wait| if is_deadline { began } else { Instant::now() } + wait.timeout);
@@ -106,6 +107,9 @@ impl Transactions {
         let members = self.members_after(results.iter().find_map(|(_, it)| it.detail.as_ref()?.spread)).await;
         let zones = results.iter().map(|(origin, applied)| Edited::new(origin, applied, dry_run, Some(&members)));
         let mut outcome = ChangedSet::new(zones.collect(), set, dry_run);
+        if dry_run && caller.may(Needs::Admin, None) {
+            outcome.rows = planned_rows(&before, &catalog_changes);
+        }
         translated.iter().for_each(|(zone, changes)| outcome.list_translated(zone, changes));
         saves.report(self, &mut outcome.zones).await?;
         warnings.extend(found.into_iter().chain(later));
@@ -158,6 +162,20 @@ impl Transactions {
         }
         Ok(())
     }
+}
+
+/// The rows that these changes of the catalog would write.
+fn planned_rows(before: &ClusterSnapshot, changes: &[Change]) -> Vec<ChangedRow> {
+    let Some(soa) = before.get(&catalog_name()).map(|catalog| catalog.soa().clone()) else { return Vec::new() };
+    let mut delta = ZoneDelta { before: soa.clone(), after: soa, removed: Vec::new(), added: Vec::new() };
+    for change in changes {
+        match change {
+            Change::Add(record) => delta.added.push(record.clone()),
+            Change::Remove(key) => delta.removed.push(key.clone().with_ttl(0)),
+            _ => {}
+        }
+    }
+    before.state().tables().changed_rows(&delta)
 }
 
 /// The change that stands in the history for a command that cannot be undone.

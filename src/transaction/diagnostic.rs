@@ -52,6 +52,8 @@ pub enum WarningCode {
     Unconfirmed,
     /// An undo has a further consequence, or leaves something as it is.
     UndoConsequence,
+    /// The TTL of a new record has become that of the other records in its RRset.
+    SharedTtl,
     /// A kind of a later release.
     #[serde(other)]
     Other,

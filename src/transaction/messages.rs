@@ -1,7 +1,7 @@
 //! The messages for the facts that the core reports about blocking, with the commands that users need next.
 
 use super::confirmation::Confirmation;
-use crate::blocking::{ChangeOutcome, Subscription, pause_text};
+use crate::blocking::{ChangeOutcome, Pause, Subscription, pause_text};
 use crate::text::plural;
 
 /// The results of a change, as complete lines. They name nodes only if the client has waited for them.
@@ -40,7 +40,11 @@ fn outcome_message(outcome: &ChangeOutcome, nodes: &str) -> String {
 /// The active pauses, one per line, each with how to end it.
 pub(crate) fn pauses_message<'a>(pauses: impl Iterator<Item = (Option<&'a str>, u64)>) -> String {
     let line = |(group, end_s): (Option<&str>, u64)| {
-        let option = group.map_or(String::new(), |group| format!(" --group {group}"));
+        let option = match group {
+            None => String::new(),
+            Some(Pause::UNGROUPED) => " --ungrouped".to_owned(),
+            Some(group) => format!(" --group {group}"),
+        };
         format!("{}; `grapevine pause --end{option}` ends that\n", pause_text(group, end_s))
     };
     let lines: String = pauses.map(line).collect();

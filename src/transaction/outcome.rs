@@ -12,7 +12,8 @@ use super::messages::result_message;
 use crate::admin::ApiError;
 use crate::cluster::ContestedEdit;
 use crate::master::{rdata_to_text, record_to_text};
-use crate::node::{Applied, Detail, NodeStatus, Spread};
+use crate::node::{Applied, Detail, MemberStatus, NodeStatus, Spread};
+use crate::tables::ChangedRow;
 use crate::working_copy::HeldOn;
 use crate::zone::{Change, Name, catalog_name, served_serial};
 
@@ -29,6 +30,9 @@ pub struct ChangedSet {
     pub dry_run: bool,
     /// The zones with their changes. The cluster's catalog stands for settings and rules.
     pub zones: Vec<Edited>,
+    /// The rows of the configuration that a dry run would change. Only administrators get them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rows: Vec<ChangedRow>,
     /// The warnings that concern none of these zones.
     pub warnings: Vec<String>,
     /// The same warnings as data.
@@ -121,6 +125,9 @@ pub struct Edited {
     /// The same with the names of the members that lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<Confirmation>,
+    /// Whether the cluster has no other member.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub alone: bool,
     /// A saved file of the zone that is held. Only checked if the client waited for all members.
     pub held: Option<HeldOn>,
     /// The members that did not confirm in time that they have applied all saves of the zone's file. Only checked if the client
@@ -144,6 +151,8 @@ impl Edited {
     pub(super) fn new(origin: &Name, applied: &Applied, dry_run: bool, members: Option<&NodeStatus>) -> Edited {
         let none = Detail::default();
         let detail = applied.detail.as_deref().unwrap_or(&none);
+        let is_other = |member: &MemberStatus| !member.this_node && member.state.is_active();
+        let alone = members.is_some_and(|it| !it.members.iter().any(is_other) && it.missing().next().is_none());
         let members = members.and_then(|members| Confirmation::of(detail, members));
         Edited {
             origin: origin.clone(),
@@ -160,6 +169,7 @@ impl Edited {
             message: result_message(&detail.said, members.as_ref()),
             spread: detail.spread,
             members,
+            alone,
             held: None,
             unsettled: Vec::new(),
             contested: detail.rivals.iter().map(ContestedEdit::from).collect(),

@@ -88,7 +88,7 @@ pub enum BlockingChange {
     ForgetDevice(String),
     /// Pauses blocking.
     Pause {
-        /// For the clients of this group only.
+        /// For the clients of this group only, or for [`super::Pause::UNGROUPED`].
         group: Option<String>,
         /// The duration.
         seconds: u64,

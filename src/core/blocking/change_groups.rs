@@ -98,7 +98,7 @@ impl BlockingDraft {
     }
 
     pub(super) fn pause(&mut self, group: Option<&str>, seconds: u64) -> DraftResult {
-        let group = group.map(|group| self.known_group(group)).transpose()?;
+        let group = group.map(|group| self.paused_clients(group)).transpose()?;
         match seconds {
             0 => return refuse(BlockingRefusal::PauseTooShort),
             MAX_PAUSE_S.. => return refuse(BlockingRefusal::PauseTooLong),
@@ -111,7 +111,7 @@ impl BlockingDraft {
     }
 
     pub(super) fn resume(&mut self, group: Option<&str>) -> DraftResult {
-        let group = group.map(|group| self.known_group(group)).transpose()?;
+        let group = group.map(|group| self.paused_clients(group)).transpose()?;
         let end_s =
             self.before.rows.pauses.get(group.as_deref().unwrap_or(Pause::ALL_CLIENTS)).map(|pause| pause.until_s);
         if end_s.is_some() {
@@ -125,6 +125,10 @@ impl BlockingDraft {
             ChangeOutcome::NotPaused(others.map(|(group, end_s)| (group.map(str::to_owned), end_s)).collect())
         };
         Ok(ChangeTexts { note: format!("pause{} ended", whom(group.as_deref())), said: vec![said] })
+    }
+
+    fn paused_clients(&self, group: &str) -> Result<String, ChangeRefused> {
+        if group == Pause::UNGROUPED { Ok(group.to_owned()) } else { self.known_group(group) }
     }
 
     fn set_pause(&mut self, group: Option<&str>, until_s: u64) {

@@ -162,7 +162,7 @@ impl ClientRules {
             prefixes.sort_unstable_by(|a, b| b.cmp(a));
             prefixes.dedup();
         }
-        let paused_until_s = blocking.paused_until_s;
+        let paused_until_s = blocking.paused_until_s.max(blocking.ungrouped_until_s());
         let is_timed = |rules: &RulesOfGroup| rules.own.iter().any(|zone| zone.hours.is_some());
         rules.has_hours = lists.iter().any(|(list, _)| list.hours.is_some()) || rules.groups.iter().any(is_timed);
         if let Some(main) = zones.get(&policy_zone()) {

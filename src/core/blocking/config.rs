@@ -145,10 +145,16 @@ impl Blocking {
         self.zones.contains(origin)
     }
 
-    /// The active pauses: the group, or `None` for all clients, and the end in Unix seconds.
+    /// The active pauses: the group, [`Pause::UNGROUPED`] or `None` for all clients, and the end in Unix seconds.
     pub fn active_pauses(&self, now_s: u64) -> impl Iterator<Item = (Option<&str>, u64)> {
         let groups = self.groups.iter().map(|group| (Some(&group.name[..]), group.paused_until_s));
-        [(None, self.paused_until_s)].into_iter().chain(groups).filter(move |(_, end_s)| *end_s > now_s)
+        let general = [(None, self.paused_until_s), (Some(Pause::UNGROUPED), self.ungrouped_until_s())];
+        general.into_iter().chain(groups).filter(move |(_, end_s)| *end_s > now_s)
+    }
+
+    /// The end of the pause for clients without a group, in seconds since 1970.
+    pub(super) fn ungrouped_until_s(&self) -> u64 {
+        paused_until_s(&self.rows, Pause::UNGROUPED)
     }
 
     /// Resolves the references between the rows. Concurrent changes can have broken them.

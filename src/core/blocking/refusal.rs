@@ -2,6 +2,7 @@
 
 use super::group_member::{GroupMember, InvalidShortName};
 use super::subject::Subject;
+use super::tables::Pause;
 use crate::encryption::{HIDDEN, LockedUrl};
 use crate::zone::Name;
 
@@ -205,5 +206,9 @@ pub enum SourceError {
 }
 
 pub(super) fn whom(group: Option<&str>) -> String {
-    group.map_or(String::new(), |group| format!(" for the group {group}"))
+    match group {
+        None => String::new(),
+        Some(Pause::UNGROUPED) => " for clients without a group".to_owned(),
+        Some(group) => format!(" for the group {group}"),
+    }
 }

@@ -177,7 +177,7 @@ impl Kind for Group {
 /// The last pause for a group, or for all clients.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Pause {
-    /// The name of the group, or [`Pause::ALL_CLIENTS`].
+    /// The name of the group, [`Pause::ALL_CLIENTS`] or [`Pause::UNGROUPED`].
     pub group: String,
     /// Its end in seconds since 1970. 0 if a user has ended it, so that a concurrent pause still applies.
     pub until_s: u64,
@@ -186,6 +186,8 @@ pub struct Pause {
 impl Pause {
     /// No group can have this name.
     pub const ALL_CLIENTS: &str = "all clients";
+    /// Stands for the clients that are in no group. No group can have this name either.
+    pub const UNGROUPED: &str = "clients without a group";
 }
 
 impl Kind for Pause {

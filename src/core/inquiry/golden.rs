@@ -175,7 +175,7 @@ fn the_golden_questions_between_members() {
     });
     golden.value("QuerySearch", &query_search());
     golden.value("WantedClients", &query_search().clients);
-    variants!(golden, WantedAnswers { All, Blocked, Errors, Slow });
+    variants!(golden, WantedAnswers { All, Blocked, Errors, Slow, Answered });
     variants!(golden, WantedNames { Below(zone()), With(b"corp".to_vec()) });
     golden.check();
 }

@@ -53,7 +53,13 @@ impl Membership {
         self.level = level;
         let older = self.roster.iter().filter(|member| member.identity.level() < level && !member.is_forgotten());
         for identity in older.map(|member| member.identity.clone()).collect::<Vec<Identity>>() {
-            self.set_left(&identity, FORGOTTEN, now, out);
+            self.end_run(&identity, FORGOTTEN, now, out);
+            self.log(
+                identity.addr,
+                MemberEventKind::Forgotten,
+                "its release is too old for the cluster".to_owned(),
+                now,
+            );
         }
         self.follow_size(now, out);
     }
@@ -78,7 +84,8 @@ impl Membership {
         };
         let Some(known) = self.roster.get(farewell.addr).filter(is_meant) else { return };
         let identity = known.identity.clone();
-        self.set_left(&identity, FORGOTTEN, now, out);
+        self.end_run(&identity, FORGOTTEN, now, out);
+        self.log(identity.addr, MemberEventKind::Forgotten, "removed by an administrator".to_owned(), now);
         self.spread_goodbye(farewell, now, out);
     }
 
@@ -100,13 +107,16 @@ impl Membership {
         self.end_run(identity, since_ms, now, out);
         if was_known {
             let (kind, reason) = match since_ms {
-                FORGOTTEN => (MemberEventKind::Forgotten, "at another address now".to_owned()),
+                FORGOTTEN => (
+                    MemberEventKind::Forgotten,
+                    "another member has removed it, or found it at a new address".to_owned(),
+                ),
                 _ => (
                     MemberEventKind::Left,
                     format!("the node at {} was stopped, or has withdrawn as a duplicate", identity.addr),
                 ),
             };
-            self.log(identity.addr, kind, reason, now).is_removal = since_ms == FORGOTTEN;
+            self.log(identity.addr, kind, reason, now);
         }
     }
 

@@ -27,8 +27,7 @@ impl Membership {
             self.events.pop_front();
         }
         let (at_ms, member, witnesses) = (now.wall_ms, self.name_of(gossip), Vec::new());
-        let event =
-            MemberEvent { number, at_ms, member, gossip, kind, reason, witnesses, address: None, is_removal: false };
+        let event = MemberEvent { number, at_ms, member, gossip, kind, reason, witnesses, address: None };
         self.events.push_back_mut(event)
     }
 

@@ -24,9 +24,6 @@ pub struct MemberEvent {
     pub witnesses: Vec<String>,
     /// The service address, if the event is about one.
     pub address: Option<IpAddr>,
-    /// Whether a removal by an operator is another possible cause. The program then names the command.
-    #[serde(skip)]
-    pub is_removal: bool,
 }
 
 /// The reason with the witnesses.

@@ -94,6 +94,8 @@ pub enum WantedAnswers {
     Errors,
     /// Answers that took 100 ms or longer.
     Slow,
+    /// Queries that were neither blocked nor failed.
+    Answered,
 }
 
 /// The filter on names.

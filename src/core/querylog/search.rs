@@ -145,6 +145,9 @@ fn wanted_kinds(kinds: &[AnswerKind], answers: WantedAnswers) -> Option<Among> {
     match answers {
         WantedAnswers::All | WantedAnswers::Slow => Some(Among::All),
         WantedAnswers::Blocked => Among::new(kinds.iter().map(|kind| matches!(kind.source, AnswerSource::Blocked(_)))),
+        WantedAnswers::Answered => {
+            Among::new(kinds.iter().map(|it| !is_error(it.rcode) && !matches!(it.source, AnswerSource::Blocked(_))))
+        }
         WantedAnswers::Errors => Among::new(kinds.iter().map(|kind| is_error(kind.rcode))),
     }
 }

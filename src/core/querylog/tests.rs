@@ -115,6 +115,7 @@ fn expected(all: &[KeptQuery], wanted: &QuerySearch) -> Vec<KeptQuery> {
         let is_answer = match wanted.answers {
             WantedAnswers::All => true,
             WantedAnswers::Blocked => matches!(row.source, AnswerSource::Blocked(_)),
+            WantedAnswers::Answered => row.rcode != 2 && !matches!(row.source, AnswerSource::Blocked(_)),
             WantedAnswers::Errors => row.rcode == 2,
             WantedAnswers::Slow => row.took_us >= 100_000,
         };

@@ -10,7 +10,9 @@ use super::state::ZoneState;
 use super::statements::{MAX_STATEMENTS, Stating};
 use super::{Batch, Dot, EditOrigin, EditSource, Hlc, SoaChange};
 use crate::observation::{AliasObservation, AliasTarget, Observation};
-use crate::zone::{Change, Name, Prerequisite, RecordKey, RecordType, Soa, receivable, serial_gt, served_serial};
+use crate::zone::{
+    AnswerSize, Change, Name, Prerequisite, RecordKey, RecordType, Rrset, Soa, receivable, serial_gt, served_serial,
+};
 
 /// The client's options for an edit, besides the changes.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -27,6 +29,8 @@ pub struct EditTerms {
     pub is_declaring: bool,
     /// The time of the edit that it reverts. The records which that edit has only uncovered are shadowed again, and not removed.
     pub reverts: Option<Hlc>,
+    /// Whether the client has confirmed that DNS clients lose something. The features check that, and the replica does not.
+    pub accepts_loss: bool,
 }
 
 impl EditTerms {
@@ -191,6 +195,7 @@ impl ZoneState {
         let kept = Vec::from_iter(batch.adds.iter().filter_map(|key| self.former_addresses(key)));
         batch.adds.extend(kept);
         batch.check().map_err(|error| EditError::Invalid(error.to_string()))?;
+        self.check_sizes(&batch)?;
         // Records that are already in the zone stay.
         let owners = OwnerCache::new(self);
         let mut refused =
@@ -199,6 +204,34 @@ impl ZoneState {
             Some((key, why)) => Err(unreceivable(&key.owner, key.rtype, &why)),
             None => Ok(Some(batch)),
         }
+    }
+
+    /// Refuses a batch that adds a record to an RRset which then exceeds a DNS message. The nodes' own edits pass, because they
+    /// repeat acknowledged ones.
+    fn check_sizes(&self, batch: &Batch) -> Result<(), EditError> {
+        if batch.source.origin == EditOrigin::System || self.served().is_hidden() {
+            return Ok(());
+        }
+        // The additions to an RRset follow each other.
+        let adds = Vec::from_iter(batch.adds.iter().filter(|key| key.rtype != RecordType::RESERVED));
+        for added in adds.chunk_by(|one, other| (one.rtype, &one.owner) == (other.rtype, &other.owner)) {
+            let RecordKey { owner, rtype, .. } = added[0];
+            let present = self.served().rrset(owner, *rtype).into_iter().flat_map(Rrset::rdatas);
+            let added = added.iter().map(|key| key.rdata.as_wire());
+            if AnswerSize::of(owner.as_wire(), present.clone().chain(added.clone())).fits() {
+                continue;
+            }
+            let mut rdatas = BTreeSet::from_iter(present);
+            let has_new = added.clone().any(|rdata| !rdatas.contains(rdata));
+            for (key, _) in batch.removes.iter().filter(|(key, _)| (key.rtype, &key.owner) == (*rtype, owner)) {
+                rdatas.remove(key.rdata.as_wire());
+            }
+            rdatas.extend(added);
+            if let Some(why) = AnswerSize::of(owner.as_wire(), rdatas).refusal(*rtype).filter(|_| has_new) {
+                return Err(EditError::Invalid(format!("{rtype} at {owner}: {why}")));
+            }
+        }
+        Ok(())
     }
 
     /// If a record is a new alias, the observation that keeps the name's addresses until the first lookup has ended.

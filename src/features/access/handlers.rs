@@ -10,7 +10,7 @@ use super::state::Ctx;
 use crate::access::{AccessRule, ClientAction, Rule, RuleError, TsigKey};
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller, read};
-use crate::cluster_state::EntryChange;
+use crate::cluster_state::{EntryChange, ZoneKind};
 use crate::host::random;
 use crate::tables::RowChange;
 use crate::transaction::{ALL_MEMBERS, Confirmation};
@@ -117,6 +117,11 @@ pub(crate) async fn add_rule(
     body: Bytes,
 ) -> Result<(Confirmation, Json<AddedRule>), ApiError> {
     let rule = parse_rule(&read::<String>(&body)?)?;
+    let is_address = |key: &&Name| key.to_string().bytes().all(|it| it.is_ascii_digit() || b"./".contains(&it));
+    if let Some(key) = rule.key().filter(is_address).filter(|it| shared.cluster.decisions().key(it).is_none()) {
+        let message = format!("{} is not an IP address, a network or a TSIG key", key.display_name());
+        return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+    }
     let members = shared.transactions.commit_config(&caller, EntryChange::add_rule(&rule), Some(ALL_MEMBERS)).await?;
     let key = rule.key().filter(|name| shared.cluster.decisions().key(name).is_none());
     let zones = shared.cluster.zones.load();
@@ -132,8 +137,18 @@ pub(crate) async fn add_rule(
     let orphaned = zones.state().decisions().is_orphaned(&rule.to_string()).then(|| {
         "it permits nothing, because the PowerDNS API set it for a deleted zone; set the metadata again".to_owned()
     });
-    let (missing, warning) =
-        (missing.chain(view).collect(), public.or(orphaned).or_else(|| rule.warning(&zones.ordinary_origins())));
+    let read_only = rule.zone().filter(|_| rule.action() == ClientAction::Update).and_then(|zone| {
+        let kind = match zones.kind_of(zone) {
+            ZoneKind::Secondary => "secondary",
+            ZoneKind::PreSigned => "pre-signed",
+            _ => return None,
+        };
+        Some(format!("{zone} is a {kind} zone, which refuses updates until you run `grapevine zone adopt {zone}`"))
+    });
+    let (missing, warning) = (
+        missing.chain(view).collect(),
+        public.or(orphaned).or(read_only).or_else(|| rule.warning(&zones.ordinary_origins())),
+    );
     Ok((members, Json(AddedRule { rule: rule.to_string(), missing, warning })))
 }
 

@@ -14,7 +14,7 @@ use super::state::{BlockingFeature, Ctx};
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, ErrorCode, parse_origin, read};
 use crate::blocking::{
-    BlockingChange, GroupClients, Hours, ListPurpose, POLICY_ZONE, RuleScope, Schedule, Subject, checked_source,
+    BlockingChange, GroupClients, Hours, ListPurpose, POLICY_ZONE, Pause, RuleScope, Schedule, Subject, checked_source,
     group_of, group_origin, is_generated,
 };
 use crate::cluster::blocking;
@@ -105,6 +105,9 @@ pub struct PauseRequest {
     pub time: Option<String>,
     /// Only for the clients of this group.
     pub group: Option<String>,
+    /// Only for the clients that are in no group.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub ungrouped: bool,
 }
 
 pub(crate) const BLOCK: ApiRequest<NamesRequest, Edited> = post_body(
@@ -196,7 +199,16 @@ pub(crate) const PAUSE: ApiRequest<PauseRequest, Edited> =
     post_body("/v1/pause", "Pause blocking for a while, or resume it");
 
 pub(crate) async fn pause(State(shared): Ctx, by: Requester, body: Bytes) -> EditedResponse {
-    let PauseRequest { time, group } = read(&body)?;
+    /// The first cluster level at which all members apply a pause for clients without a group.
+    const UNGROUPED_LEVEL: u8 = 9;
+    let PauseRequest { time, mut group, ungrouped } = read(&body)?;
+    if ungrouped && group.replace(Pause::UNGROUPED.to_owned()).is_some() {
+        return Err(bad("a pause has `group` or `ungrouped`, but not both"));
+    }
+    if group.as_deref() == Some(Pause::UNGROUPED) && shared.cluster.node_status().await.level < UNGROUPED_LEVEL {
+        let message = "nothing was changed: upgrade all members before you pause only the clients without a group";
+        return Err(ApiError::new(StatusCode::CONFLICT, message));
+    }
     let change = match time {
         Some(time) => {
             let time = humantime::parse_duration(&time)

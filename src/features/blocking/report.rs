@@ -16,8 +16,8 @@ use super::state::{BlockingFeature, Ctx};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, JSON, Needs, Remedy, parse_origin, streamed};
 use crate::blocking::{
-    Blocking, BlockingRefusal, GroupMember, Hours, ListPurpose, ListState, ListedName, RuleEffect, RuleScope, Schedule,
-    Subject, device_rules, filter_of, filter_url, listed_names, policy_zone, rule_count,
+    Blocking, BlockingRefusal, GroupMember, Hours, ListPurpose, ListState, ListedName, Pause, RuleEffect, RuleScope,
+    Schedule, Subject, device_rules, filter_of, filter_url, listed_names, policy_zone, rule_count,
 };
 use crate::cluster::versions;
 use crate::encryption::{is_sealed_url, shown_url, without_credentials};
@@ -79,8 +79,11 @@ pub(crate) struct NameReport {
 /// An active pause of blocking.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct PauseReport {
-    /// The group that it applies to, or `null` for all clients.
+    /// The group that it applies to, or `null`.
     pub group: Option<String>,
+    /// Whether it applies only to clients without a group. A pause without either applies to all clients.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ungrouped: bool,
     /// Its end, in milliseconds since 1970.
     pub until_ms: u64,
 }
@@ -89,7 +92,8 @@ impl PauseReport {
     /// The pauses that are active at a time in seconds since 1970.
     pub(crate) fn all(blocking: &Blocking, now_s: u64) -> Vec<PauseReport> {
         let report = |(group, end_s): (Option<&str>, u64)| PauseReport {
-            group: group.map(str::to_owned),
+            group: group.filter(|it| *it != Pause::UNGROUPED).map(str::to_owned),
+            ungrouped: group == Some(Pause::UNGROUPED),
             until_ms: end_s.saturating_mul(1000),
         };
         blocking.active_pauses(now_s).map(report).collect()

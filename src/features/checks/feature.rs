@@ -5,19 +5,20 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use super::commands::{edit, list};
-use super::handlers;
 use super::probing::run_probes;
 use super::state::ChecksFeature;
 use super::upkeep::CheckUpkeepJob;
 use super::votes::AskVotes;
+use super::{handlers, maintenance};
 use crate::admin::Needs::Reader;
 use crate::admin::routes::{ApiRoute, on};
-use crate::admin::{Caller, ConsoleFile, console_file};
+use crate::admin::{ApiError, Caller, ConsoleFile, console_file};
 use crate::checks::ProbeNetworks;
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Gauge, Notice, Parts, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
+use crate::node::Part;
 use crate::report::{NodeDetails, NodeReport};
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
 
@@ -63,6 +64,10 @@ impl Feature for ChecksFeature {
 
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {
         details.warnings.extend(self.faults.lock().warnings());
+    }
+
+    fn refusal(&self, parts: &[Part]) -> Option<ApiError> {
+        maintenance::refusal(&self.cluster.zones.load(), parts)
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {

@@ -4,6 +4,7 @@ mod certificate;
 mod commands;
 mod feature;
 mod handlers;
+mod maintenance;
 mod monitoring;
 mod probe;
 mod probing;

@@ -31,6 +31,9 @@ pub struct CheckReport {
     pub ttl: u32,
     /// Why the check does not work as written, each with the remedy.
     pub warnings: Vec<String>,
+    /// The one of `warnings` that is about addresses outside `checks.networks`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unlisted: Option<String>,
     #[serde(skip)]
     pub(super) is_applied: bool,
 }
@@ -109,9 +112,11 @@ impl CheckReport {
             is_down: state.is_some_and(|state| state.is_dead()),
             is_applied: entry.and_then(NameEntry::applied_check).is_some(),
             ttl: ttl.unwrap_or_default(),
+            unlisted: None,
             warnings: entry.into_iter().flat_map(NameEntry::check_flaws).map(|flaw| flaw.to_string()).collect(),
         };
-        report.warnings.extend(report.unlisted_warning());
+        report.unlisted = report.unlisted_warning();
+        report.warnings.extend(report.unlisted.clone());
         let mut ipv4 = report.addresses.iter().filter(|it| it.address.is_ipv4());
         if ipv4.clone().any(|it| !it.is_backup) && !ipv4.any(|it| it.is_answered) {
             report.warnings.push(format!(

@@ -184,7 +184,6 @@ fn local_reason(source: &StepSource) -> Option<String> {
 /// The first step of a client's current answer for a name.
 pub(crate) struct PresentReason {
     pub(crate) why: String,
-    pub(crate) rule: Option<PolicyRule>,
     /// Whether upstreams answer, and no rule has decided that.
     pub(crate) is_resolved: bool,
 }
@@ -196,14 +195,12 @@ impl ExplainFeature {
         // A delegation, or a name that a zone lacks, can have a second step.
         match steps.into_iter().take_while(|step| step.name == *name).last().map_or(StepSource::Refused, |it| it.source)
         {
-            StepSource::Zone(found) => {
-                PresentReason { why: describe(name, &found, rtype).2, rule: None, is_resolved: false }
-            }
+            StepSource::Zone(found) => PresentReason { why: describe(name, &found, rtype).2, is_resolved: false },
             source => {
                 let is_own = || self.resolver.get().is_some_and(|it| it.reason_for_own_answer(name, rtype).is_some());
                 let is_resolved = matches!(source, StepSource::Resolver { .. }) && !is_own();
-                let (why, rule) = self.outside_reason(name, source, rtype, client, true);
-                PresentReason { why, rule, is_resolved }
+                let (why, _) = self.outside_reason(name, source, rtype, client, true);
+                PresentReason { why, is_resolved }
             }
         }
     }

@@ -111,6 +111,9 @@ pub struct EditOne {
     /// Whether the added records count as declared, so that a later deployment without them removes them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub declare: bool,
+    /// Start a maintenance even if the name has no other working address.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accept_loss: bool,
 }
 
 /// The deployment of a zone.
@@ -290,8 +293,9 @@ impl HistoryFeature {
         }
         let config = |change: BlockingChange| Part::Config(change.into());
         Ok(vec![match change {
-            OneChange::Records(EditOne { zone, verb, lines, ttl, expect, declare }) => {
-                let mut part = RecordsRequest { verb, lines, ttl, expect, ..RecordsRequest::default() }.part(&zone)?;
+            OneChange::Records(EditOne { zone, verb, lines, ttl, expect, declare, accept_loss }) => {
+                let mut part = RecordsRequest { verb, lines, ttl, expect, accept_loss, ..RecordsRequest::default() }
+                    .part(&zone)?;
                 if declare && let Part::Records { terms, .. } = &mut part {
                     self.permissions.check_right(caller, Needs::Editor, Some(&zone))?;
                     terms.is_declaring = true;

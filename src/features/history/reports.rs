@@ -156,6 +156,9 @@ pub struct ZoneChange {
     /// Whether the change reverts another one.
     #[serde(default)]
     pub is_undo: bool,
+    /// Whether a later change has undone it, and is not undone itself.
+    #[serde(default)]
+    pub is_undone: bool,
     /// Whether the change changes how a zone is signed, which cannot be undone.
     #[serde(default)]
     pub is_dnssec: bool,

@@ -50,6 +50,7 @@ impl Feature for LocalFeature {
         WarningCode::HiddenLocalName
             .all(handlers::newly_hidden(effect))
             .into_iter()
+            .chain(WarningCode::SharedTtl.all(handlers::shared_ttls(effect)))
             .map(Diagnostic::restricted)
             .collect()
     }

@@ -10,18 +10,20 @@ use serde::{Deserialize, Serialize};
 
 use super::state::{Ctx, LocalFeature};
 use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, Caller, Needs};
+use crate::admin::{ApiError, Caller, ErrorCode, Needs};
 use crate::cluster::{Notice, Problem, blocking};
 use crate::cluster_state::EntryChange;
-use crate::features::zones::{RecordVerb, RecordsRequest};
+use crate::features::zones::{RecordVerb, RecordsRequest, shared_ttl};
 use crate::local::{DeviceName, LocalDomain, LocalEdit, LocalMatch, LocalRecord, LocalSettings, LocalSource};
 use crate::node::Part;
 use crate::tables::Tables;
 use crate::transaction::Effect;
 
 use crate::cluster_state::ClusterSnapshot;
+use crate::master::rdata_to_text;
 use crate::observation::OwnName;
-use crate::zone::{Name, RecordType, ViewName, ZoneSet};
+use crate::tables::Kind;
+use crate::zone::{Change, Name, Record, RecordType, ViewName, ZoneSet};
 
 /// The most records and domains that one change adds. Other edits of the node wait for it.
 pub(crate) const MAX_RECORDS: usize = 20_000;
@@ -190,13 +192,35 @@ pub(super) fn refusal(zones: &ZoneSet, parts: &[Part]) -> Option<ApiError> {
              `grapevine record add {zone}` instead"
         );
         let is_deleted = deleted.contains(&zone) || deleted.contains(&zone.without_view());
-        (!is_deleted).then(|| ApiError::new(StatusCode::CONFLICT, message))
+        (!is_deleted).then(|| ApiError::new(StatusCode::CONFLICT, message).about(ErrorCode::InZone, zone))
     })
 }
 
 /// The zone that answers for a name in a view, qualified by that view.
 fn zone_of(zones: &ZoneSet, view: Option<&ViewName>, name: &Name) -> Option<Name> {
     OwnName::find(zones, view, &name.without_view()).zone()?.origin().without_view().in_view(view).ok()
+}
+
+/// The warnings about local records whose TTL has followed that of a new record.
+pub(super) fn shared_ttls(Effect { parts, before, zones, .. }: &Effect<'_>) -> Vec<String> {
+    let edits = parts.iter().filter_map(Part::entry_change);
+    let changes = edits.flat_map(|it| if let EntryChange::Local(edit) = it { &edit.records[..] } else { &[] });
+    let added = changes.filter_map(|change| if let Change::Add(record) = change { Some(record) } else { None });
+    let data = |it: &Record| format!("{} {}", it.rtype, rdata_to_text(it.rtype, it.rdata.as_wire()));
+    let named = BTreeSet::from_iter(added.map(|record| (&record.owner, data(record))));
+    if named.is_empty() {
+        return Vec::new();
+    }
+    let mut counts = BTreeMap::<_, usize>::new();
+    for old in before.state().tables().all::<LocalRecord>().map(|row| row.value) {
+        let new = zones.state().tables().get::<LocalRecord>(&old.key()).map(|row| row.value);
+        if let Some(new) = new.filter(|new| new.ttl != old.ttl && !named.contains(&(&old.name, old.data.clone()))) {
+            let rtype = old.data.split(' ').next().unwrap_or_default();
+            *counts.entry((&old.name, rtype, [old.ttl, new.ttl])).or_default() += 1;
+        }
+    }
+    let texts = counts.into_iter().map(|((name, rtype, ttls), others)| shared_ttl(name, rtype, others, ttls));
+    texts.take(MAX_WARNINGS).collect()
 }
 
 /// The warnings about the local names that a change adds within a zone, or that its new zones hide.

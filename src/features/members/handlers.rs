@@ -47,9 +47,6 @@ pub(crate) async fn member_events(
     }
     events.retain(|event| query.after.is_none_or(|after| event.number > after));
     events.drain(..events.len().saturating_sub(query.limit.unwrap_or(EVENTS)));
-    for event in events.iter_mut().filter(|event| event.is_removal) {
-        event.reason.insert_str(0, "removed with `grapevine member remove`, or ");
-    }
     Ok(Json(events))
 }
 

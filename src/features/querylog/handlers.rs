@@ -44,7 +44,7 @@ pub(crate) struct FiguresQuery {
     name: Option<String>,
     /// A device, an address or a network.
     client: Option<String>,
-    /// `blocked`, `errors` or `slow`.
+    /// `answered`, `blocked`, `errors` or `slow`.
     answers: Option<String>,
     /// Only queries at this time or later, in milliseconds since 1970. Default: one hour ago.
     from: Option<u64>,
@@ -61,7 +61,7 @@ pub(crate) struct QueriesQuery {
     name: Option<String>,
     /// A device, an address or a network.
     client: Option<String>,
-    /// `blocked`, `errors` or `slow`.
+    /// `answered`, `blocked`, `errors` or `slow`.
     answers: Option<String>,
     /// Only queries at this time or later, in milliseconds since 1970.
     from: Option<u64>,
@@ -99,6 +99,9 @@ pub struct QueryLine {
     pub device: Option<String>,
     /// The queried name.
     pub name: String,
+    /// The same in Unicode, if it is an international name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unicode_name: Option<String>,
     /// The type, such as A.
     pub rtype: String,
     /// The response code, such as NOERROR. DROPPED if a policy zone has dropped the query.
@@ -116,7 +119,7 @@ pub struct QueryLine {
     /// The client's view, if the node answered from its own zones or local names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub view: Option<ViewName>,
-    /// The reason for the answer, as `explain` gives it now.
+    /// The reason for the answer at that time, and after "now" the reason that `explain` gives today.
     pub why: String,
     /// How long the answer took, in microseconds.
     pub took_us: u64,
@@ -232,6 +235,7 @@ pub(crate) async fn queries(
     let wanted = shared.query_search(&FiguresQuery { name, client, answers, from, until, interval: None })?;
     let wanted = QuerySearch { limit, is_settled: after.is_some(), ..wanted };
     let node_status = shared.cluster.node_status().await;
+    check_level(&wanted, &node_status)?;
     // A node that no earlier poll has reached begins at the time of the last one.
     let latest = after.as_ref().and_then(|after| after.values().max().copied());
     let search = |node: &str| {
@@ -281,6 +285,7 @@ pub(crate) async fn figures(
         wanted.from_ms = wanted.until_ms.min(wall_ms()).saturating_sub(HOUR_MS);
     }
     let node_status = shared.cluster.node_status().await;
+    check_level(&wanted, &node_status)?;
     let (own, others) =
         tokio::join!(shared.query_stats(wanted.clone()), shared.stats_of_members(&node_status, &wanted));
     let NodeFigures { mut sum, mut traffic, kept } = own?;
@@ -348,6 +353,7 @@ fn together_by_device(all: impl Iterator<Item = ClientCount>) -> Vec<ClientCount
 fn wanted_answers(text: Option<&str>) -> Result<WantedAnswers, FilterError> {
     match text {
         None | Some("all") => Ok(WantedAnswers::All),
+        Some("answered") => Ok(WantedAnswers::Answered),
         Some("blocked") => Ok(WantedAnswers::Blocked),
         Some("errors") => Ok(WantedAnswers::Errors),
         Some("slow") => Ok(WantedAnswers::Slow),
@@ -355,10 +361,19 @@ fn wanted_answers(text: Option<&str>) -> Result<WantedAnswers, FilterError> {
     }
 }
 
+/// Refuses a filter that some members could not decode.
+fn check_level(search: &QuerySearch, node_status: &NodeStatus) -> Result<(), ApiError> {
+    const ANSWERED_LEVEL: u8 = 9;
+    if search.answers == WantedAnswers::Answered && node_status.level < ANSWERED_LEVEL {
+        return Err(ApiError::new(StatusCode::CONFLICT, "upgrade all members before you filter for answered queries"));
+    }
+    Ok(())
+}
+
 /// Why a filter for the query log is invalid.
 #[derive(Debug, thiserror::Error)]
 enum FilterError {
-    #[error("{0:?} is not all, blocked, errors or slow")]
+    #[error("{0:?} is not all, answered, blocked, errors or slow")]
     Answers(String),
     #[error(transparent)]
     Name(QueryNameError),
@@ -450,6 +465,12 @@ fn shown(name: &Name) -> String {
     if text == "." { text } else { text.trim_end_matches('.').to_owned() }
 }
 
+/// An international name in Unicode, if it is valid.
+fn in_unicode(name: &str) -> Option<String> {
+    let (decoded, result) = name.contains("xn--").then(|| idna::domain_to_unicode(name))?;
+    result.ok().map(|()| decoded)
+}
+
 impl QueryLogFeature {
     /// Converts a request's filter to a search.
     fn query_search(&self, query: &FiguresQuery) -> Result<QuerySearch, ApiError> {
@@ -484,6 +505,7 @@ impl QueryLogFeature {
             client: query.client.address,
             device: names.of(&query.client).map(str::to_owned),
             name: shown(&query.name),
+            unicode_name: in_unicode(&shown(&query.name)),
             rtype: query.rtype.to_string(),
             rcode: match query.rcode {
                 DROPPED => "DROPPED".to_owned(),
@@ -508,21 +530,22 @@ impl QueryLogFeature {
             return Modification::of(&query.source)
                 .map_or_else(|| reason.to_string(), |it| super::reasons::describe(&it, &query.name));
         }
-        let PresentReason { why, rule, is_resolved } =
+        let PresentReason { why, is_resolved } =
             self.explain.reason_now(&query.name, query.rtype, self.devices.present_address(&query.client));
-        match &query.source {
-            AnswerSource::Blocked(zone) if rule.as_ref().is_none_or(|rule| rule.zone.to_string() != **zone) => {
-                // The rule can also be about an alias behind the name.
-                format!(
+        let then = match &query.source {
+            AnswerSource::Blocked(_) if is_resolved => {
+                return format!(
                     "{} blocked it, or an alias that it leads to; `grapevine explain` shows the current result",
                     query.source
-                )
+                );
             }
-            AnswerSource::Cache | AnswerSource::Upstream(_) if !is_resolved => {
-                format!("it was resolved; now, {why}")
-            }
-            _ => why,
-        }
+            AnswerSource::Blocked(_) => format!("{} blocked it", query.source),
+            AnswerSource::Cache | AnswerSource::Upstream(_) if is_resolved => return why,
+            AnswerSource::Cache | AnswerSource::Upstream(_) => "it was resolved".to_owned(),
+            _ if query.rcode == Rcode::REFUSED.to_int() => "it was refused".to_owned(),
+            _ => "the node answered it".to_owned(),
+        };
+        format!("{then}; now, {why}")
     }
 
     pub(crate) async fn search_queries(&self, search: QuerySearch) -> Result<FoundQueries, ApiError> {

@@ -1,5 +1,6 @@
 //! Streams the cluster's state to open web consoles as server-sent events. All streams share the snapshots.
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::future::ready;
 use std::sync::Arc;
@@ -25,7 +26,7 @@ use crate::features::history::ZoneChange;
 use crate::host::wall_ms;
 use crate::membership::MemberEvent;
 use crate::node::{MemberStatus, Node, ZoneStatus};
-use crate::replica::{ChangeKind, HistoryEntry};
+use crate::replica::{ChangeKey, ChangeKind, HistoryEntry, change_key};
 use crate::working_copy::HeldOn;
 
 /// The minimum interval between two snapshots.
@@ -117,6 +118,21 @@ impl ChangesQuery {
     }
 }
 
+/// The changes that the entries so far have undone.
+#[derive(Default)]
+struct UndoneChanges(BTreeSet<ChangeKey>);
+
+impl UndoneChanges {
+    /// Takes the next older entry, and returns whether it is undone. An undo that was undone cancels nothing.
+    fn visit(&mut self, entry: &HistoryEntry) -> bool {
+        let is_undone = entry.change_id().is_some_and(|id| self.0.contains(&change_key(id)));
+        if !is_undone && entry.kind() == Some(ChangeKind::Undo) {
+            self.0.extend(entry.cause.made().and_then(|made| made.source.undoes()));
+        }
+        is_undone
+    }
+}
+
 /// The changes of all zones, the newest first.
 pub(crate) async fn changes(
     State(shared): Ctx,
@@ -125,9 +141,19 @@ pub(crate) async fn changes(
 ) -> Result<Json<Vec<ZoneChange>>, ApiError> {
     let limit = query.limit.unwrap_or(DEFAULT_CHANGES).min(MAX_CHANGES);
     let (mut found, mut before) = (Vec::new(), query.before);
+    let mut undone = UndoneChanges::default();
+    if let Some(before) = before {
+        let visit = |number, entry: HistoryEntry| {
+            if number >= before {
+                undone.visit(&entry);
+            }
+            (number <= before).then_some(())
+        };
+        shared.cluster.search_history(None, None, visit).await?;
+    }
     loop {
         let count = if query.is_any() { limit } else { MAX_CHANGES };
-        let page = shared.changes(count, before).await?;
+        let page = shared.changes(count, before, &mut undone).await?;
         before = page.last().map(|change| change.entry.number);
         let is_last = page.len() < count;
         // Nobody finds out by a search what is hidden.
@@ -147,7 +173,7 @@ impl StatusFeature {
             return snapshot.text_for(caller);
         }
         let (status, public) = self.whole_status(Refresh::Differing, Some(&Caller::public_reader())).await;
-        let changes = self.changes(DEFAULT_CHANGES, None).await.unwrap_or_default();
+        let changes = self.changes(DEFAULT_CHANGES, None, &mut UndoneChanges::default()).await.unwrap_or_default();
         let mut zones: Vec<&ZoneStatus> = status.node_status.zones.iter().collect();
         zones.sort_by_key(|zone| zone.same_on >= zone.live && zone.conflicts + zone.shadowed + zone.contested == 0);
         let (snapshot, member_events) = (Arc::clone(&self.cluster.zones.load()), self.member_events().await);
@@ -195,14 +221,20 @@ impl StatusFeature {
         changes.into_iter().filter(|change| caller.may_list(&zones, &change.origin)).map(shown).collect()
     }
 
-    /// The newest changes before the one with this number.
-    async fn changes(&self, limit: usize, before: Option<u64>) -> Result<Vec<ZoneChange>, ApiError> {
+    /// The newest changes before the one with this number. `undone` has visited the newer ones.
+    async fn changes(
+        &self,
+        limit: usize,
+        before: Option<u64>,
+        undone: &mut UndoneChanges,
+    ) -> Result<Vec<ZoneChange>, ApiError> {
         let page = self.history.read_changes(None, before, limit).await?;
         let logged = self.history.log_entries(&page.entries, RECORDS).await?;
         let zones = self.cluster.zones.load();
         let change = |((_, stored), entry): ((u64, HistoryEntry), _)| ZoneChange {
             is_policy: zones.kind_of(&stored.zone).is_managed(),
             is_undo: stored.kind() == Some(ChangeKind::Undo),
+            is_undone: undone.visit(&stored),
             is_dnssec: stored.kind().is_some_and(ChangeKind::is_dnssec),
             group: group_of(&stored.zone),
             list: list_of(&stored.zone),

@@ -123,6 +123,7 @@ impl Feature for ZonesFeature {
             .edits
             .iter()
             .flat_map(|edit| warnings::of_records(edit).into_iter().chain(self.without_rules(edit)))
+            .chain(warnings::of_ttls(effect))
             .collect()
     }
 

@@ -28,3 +28,4 @@ pub use records::{RecordVerb, RecordsRequest};
 pub(crate) use state::ZonesFeature;
 pub(crate) use text_search::TextSearch;
 pub use wait::Condition;
+pub(crate) use warnings::shared_ttl;

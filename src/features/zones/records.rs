@@ -1,5 +1,7 @@
 //! Edits records directly: translates lines into one atomic edit.
 
+use std::collections::BTreeSet;
+
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
@@ -9,7 +11,7 @@ use super::state::{Ctx, ZonesFeature};
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, ErrorCode, parse_origin};
 use crate::master::{Diagnostic, EditLines, Verb};
-use crate::node::{CommandError, Part, Transaction, WaitFor};
+use crate::node::{Part, Transaction, WaitFor};
 use crate::replica::{ClientRequest, EditSource, EditTerms, MAX_SOURCE_TEXT};
 use crate::transaction::{Edited, EditedResponse, authored, parse_wait, respond};
 use crate::zone::{Change, CheckRecord, Name, RecordKey, RecordType};
@@ -56,9 +58,13 @@ pub struct RecordsRequest {
     // Nodes of the last release refuse a field that they do not know.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expect: Option<u32>,
-    /// Prerequisite records, one per line. If one of them no longer exists, nothing is changed.
+    /// Prerequisite records, one per line. If one of them no longer exists, nothing is changed. If the edit replaces one, a
+    /// concurrent replacement in its RRset is a conflict.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub seen: String,
+    /// Start a maintenance even if the name has no other working address.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub accept_loss: bool,
     /// The author of the edit, for the zone's history.
     pub who: Option<String>,
     /// The reason, for the zone's history.
@@ -96,8 +102,8 @@ fn no_zone(shared: &ZonesFeature, origin: &Name) -> Option<ApiError> {
         _ if origin.has_view() => return None,
         nearest => nearest,
     };
-    let missing = ApiError::from(CommandError::NoSuchZone(origin.clone()));
-    let Some(zone) = nearest.map(|zone| zone.origin()) else { return Some(missing) };
+    let (missing, is_in_view) = (ApiError::no_zone(&zones, origin), zones.overlays_of(origin).next().is_some());
+    let Some(zone) = nearest.filter(|_| !is_in_view).map(|zone| zone.origin()) else { return Some(missing) };
     Some(missing.saying(format!(
         "this node has no zone {origin}, but the name belongs to {zone}: name the zone first, and then the record"
     )))
@@ -117,10 +123,14 @@ impl RecordsRequest {
             key.rtype == RecordType::CHECK
                 && matches!(CheckRecord::from_rdata(key.rdata.as_wire()), Some(CheckRecord::Probe { .. }))
         };
-        replaced.extend(added.filter(is_probe).map(|key| (key.owner, key.rtype)));
-        let seen = parse_lines("seen", &self.seen, zone, Some(Verb::Delete), None)?.changes.into_iter();
-        let seen = seen.filter_map(|change| if let Change::Remove(key) = change { Some(key) } else { None }).collect();
-        let terms = EditTerms { whole: replaced, expect: self.expect, seen, ..EditTerms::default() };
+        let seen = parse_lines("seen", &self.seen, zone, Some(Verb::Delete), None)?.changes;
+        let seen = Vec::from_iter(removed_keys(&seen).cloned());
+        let removed = BTreeSet::from_iter(removed_keys(&changes));
+        let edited = BTreeSet::from_iter(seen.iter().filter(|it| removed.contains(it)).map(|it| (&it.owner, it.rtype)));
+        let stated = added.filter(|key| is_probe(key) || edited.contains(&(&key.owner, key.rtype)));
+        replaced.extend(stated.map(|key| (key.owner, key.rtype)));
+        let (expect, accepts_loss) = (self.expect, self.accept_loss);
+        let terms = EditTerms { whole: replaced, expect, seen, accepts_loss, ..EditTerms::default() };
         Ok(Part::Records { zone: zone.clone(), changes, serial, terms })
     }
 
@@ -151,6 +161,10 @@ impl RecordsRequest {
         let source = authored(caller, self.who.clone(), self.note.clone());
         Ok(EditSource { request: request.or(source.request), ..source })
     }
+}
+
+fn removed_keys(changes: &[Change]) -> impl Iterator<Item = &RecordKey> {
+    changes.iter().filter_map(|change| if let Change::Remove(key) = change { Some(key) } else { None })
 }
 
 fn parse_lines(

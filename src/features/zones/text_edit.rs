@@ -33,6 +33,9 @@ pub(crate) struct TextEdit {
     /// Whether to only report the changes.
     #[serde(default)]
     dry_run: bool,
+    /// Start a maintenance even if the name has no other working address.
+    #[serde(default)]
+    accept_loss: bool,
     /// The members to wait for.
     #[serde(default)]
     wait: WaitFor,
@@ -52,7 +55,7 @@ pub(super) async fn edit_text(
     let served = served.ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
     refuse_packed(&zones, &origin, "an edit of its text")?;
     let compare = move || {
-        let TextEdit { base, content, dry_run, wait } = read(&body)?;
+        let TextEdit { base, content, dry_run, accept_loss, wait } = read(&body)?;
         let (base, _) = parse_zone(served.origin(), "the earlier text", &base)?;
         let (content, skipped) = parse_zone(served.origin(), "line", &content)?;
         let mut theirs = if base.soa().serial == served.soa().serial { Vec::new() } else { base.diff(&served) };
@@ -60,9 +63,10 @@ pub(super) async fn edit_text(
         theirs.retain(|change| *served.origin() != policy_zone() || row_of(change).is_none());
         let changes = base.diff(&content);
         let raised = serial_gt(content.soa().serial, base.soa().serial).then_some(content);
-        Ok::<_, ApiError>((changes, raised, theirs, skipped, dry_run, wait))
+        let terms = EditTerms { accepts_loss: accept_loss || dry_run, ..EditTerms::replacing(&changes) };
+        Ok::<_, ApiError>((changes, terms, raised, theirs, skipped, dry_run, wait))
     };
-    let (changes, raised, theirs, skipped, dry_run, wait) = blocking(compare).await??;
+    let (changes, terms, raised, theirs, skipped, dry_run, wait) = blocking(compare).await??;
     let (own, theirs) = (rrsets(&origin, &changes), rrsets(&origin, &theirs));
     let both = Vec::from_iter(own.intersection(&theirs).take(MAX_NAMED).map(|(name, rtype)| format!("{name} {rtype}")));
     if !both.is_empty() {
@@ -74,7 +78,7 @@ pub(super) async fn edit_text(
     }
     let unused = raised.as_ref().and_then(|content| shared.permissions.unused_serial(&caller, content));
     let serial = raised.filter(|_| unused.is_none()).map(|content| content.soa().serial);
-    let parts = vec![Part::Records { zone: origin.clone(), changes, serial, terms: EditTerms::default() }];
+    let parts = vec![Part::Records { zone: origin.clone(), changes, serial, terms }];
     let transaction = Transaction { parts, dry_run, source: source_of(&caller) };
     let mut edited =
         shared.transactions.commit(&caller, transaction, parse_wait(wait, None)?).await?.into_zone(&origin);

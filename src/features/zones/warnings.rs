@@ -1,12 +1,20 @@
 //! The warnings about records that a change has written.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use futures_util::future::join_all;
 
 use super::privacy::without_clients;
 use super::state::ZonesFeature;
 use crate::master::{record_warnings, zone_warnings};
+use crate::node::Part;
+use crate::text::plural;
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
-use crate::zone::RecordType;
+use crate::zone::rdata::canonical;
+use crate::zone::{Change, Name, RecordType};
+
+/// The most warnings about TTLs for one zone.
+const MAX_TTL_WARNINGS: usize = 10;
 
 /// Likely mistakes in a new zone, or in the records that an edit has added. Views check their overlays.
 pub(super) fn of_records(edit: &ZoneEffect<'_>) -> Vec<Diagnostic> {
@@ -16,14 +24,49 @@ pub(super) fn of_records(edit: &ZoneEffect<'_>) -> Vec<Diagnostic> {
         (false, false) => record_warnings(zone, &Vec::from_iter(&edit.added())),
         (false, true) => Vec::new(),
     };
-    if zone.apex().get(RecordType::ZONEMD).is_some() && changes.iter().any(|it| it.rtype() != Some(RecordType::ZONEMD))
+    let digests = zone.apex().get(RecordType::ZONEMD).filter(|_| !zone.is_signed());
+    if digests.is_some_and(|all| !all.rdatas().any(|rdata| zone.can_compute_digest(rdata)))
+        && changes.iter().any(|it| it.rtype() != Some(RecordType::ZONEMD))
     {
         let origin = zone.origin();
         found.push(format!(
-            "the ZONEMD record of {origin} does not match after this edit; compute it again, or remove it"
+            "the nodes cannot compute the ZONEMD record of {origin}, so it is not served after this edit; compute it \
+             again, or remove it"
         ));
     }
     WarningCode::SuspiciousRecord.about(zone.origin(), found)
+}
+
+/// The RRsets in which an edit has changed the TTL of records that it does not name.
+pub(super) fn of_ttls(effect: &Effect<'_>) -> Vec<Diagnostic> {
+    let of_part = |part: &Part| {
+        let Part::Records { zone, changes, .. } = part else { return None };
+        let (before, after) = (effect.before.get(zone)?, effect.zones.get(zone)?);
+        let mut named = BTreeMap::<_, BTreeSet<_>>::new();
+        for record in changes.iter().filter_map(|it| if let Change::Add(record) = it { Some(record) } else { None }) {
+            let rdatas = named.entry((&record.owner, record.rtype)).or_default();
+            rdatas.insert(canonical(record.rtype, record.rdata.as_wire()));
+        }
+        for change in changes {
+            if let Change::Ttl { owner, rtype, .. } = change {
+                named.remove(&(owner, *rtype));
+            }
+        }
+        let texts = named.into_iter().filter_map(|((owner, rtype), named)| {
+            let (old, new) = (before.rrset(owner, rtype)?, after.rrset(owner, rtype)?);
+            let kept = (old.ttl != new.ttl).then(|| BTreeSet::from_iter(new.rdatas()))?;
+            let others = old.rdatas().filter(|it| kept.contains(it) && !named.contains(&canonical(rtype, it))).count();
+            (others > 0).then(|| shared_ttl(owner, &rtype.to_string(), others, [old.ttl, new.ttl]))
+        });
+        Some(WarningCode::SharedTtl.about(zone, texts.take(MAX_TTL_WARNINGS)))
+    };
+    effect.parts.iter().filter_map(of_part).flatten().collect()
+}
+
+/// The warning about the other records of an RRset whose TTL has changed.
+pub(crate) fn shared_ttl(owner: &Name, rtype: &str, others: usize, [old, new]: [u32; 2]) -> String {
+    let (owner, others) = (owner.display_name(), plural(others, &format!("other {rtype} record")));
+    format!("this also changes the TTL of {others} of {owner} from {old} to {new}, because an RRset has one TTL")
 }
 
 impl ZonesFeature {

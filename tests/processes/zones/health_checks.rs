@@ -183,7 +183,8 @@ fn maintenance_outlasts_a_new_probe_and_one_undo_reverts_a_check_with_its_networ
         (&["check", "add", "www", "tcp:1"], "in no zone"),
         (&["check", "add", "none.example.test", "tcp:1"], "no addresses"),
         (&["check", "maintenance", WWW, BACKUP], "not an address"),
-        (&["check", "maintenance", WWW, TWO], "no working address left"),
+        (&["check", "maintenance", WWW, TWO], "last working address"),
+        (&["check", "maintenance", WWW, TWO, "--yes"], "no working address left"),
     ] {
         let shown = said(&node.ctl(command));
         assert!(shown.contains(expected), "{command:?}: {shown}");

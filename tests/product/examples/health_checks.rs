@@ -3,7 +3,8 @@
 use std::fs;
 use std::time::Duration;
 
-use serde_json::Value;
+use grapevine::cli::Exit;
+use serde_json::{Value, json};
 
 use super::fixture::*;
 use crate::world::Node;
@@ -95,13 +96,42 @@ fn a_restart_forgets_no_dead_address() {
 }
 
 #[test]
+fn the_maintenance_of_the_last_working_address_needs_a_confirmation() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    set_dead(&cluster, &[TWO]);
+    check(node, &[ONE, TWO], "tcp:80");
+    cluster.await_answer(WWW, "A", &[ONE]);
+    let (serial, token) = (node.serial(ORIGIN), node.run("token add ci --scope edit"));
+    let refused = node.ctl(&["check", "maintenance", WWW, ONE]);
+    assert!(refused.exit == Exit::Usage && refused.said().contains("last working address"), "{}", refused.said());
+    let lines = format!("add www CHECK maintenance={ONE}");
+    for (path, body) in [
+        ("/v1/zones/example.test/records", json!({ "lines": lines })),
+        ("/v1/changes", json!({ "changes": [{ "records": { "zone": ORIGIN, "lines": lines } }] })),
+    ] {
+        assert_eq!(node.http_as(&token, "POST", path, &body.to_string()).status, 428, "{path}");
+    }
+    assert_eq!(node.serial(ORIGIN), serial);
+
+    node.told(&["check", "maintenance", WWW, TWO]);
+    node.told(&["check", "maintenance", WWW, TWO, "--end"]);
+    node.told(&["check", "maintenance", WWW, ONE, "--yes"]);
+    cluster.await_answer(WWW, "A", &[TWO]);
+
+    node.run_all("record add example.test dual A 192.0.2.1\nrecord add example.test dual AAAA 2001:db8::1");
+    assert!(node.ctl(&["check", "maintenance", "dual.example.test", "192.0.2.1"]).said().contains("working IPv4"));
+    node.told(&["check", "maintenance", "dual.example.test", "2001:db8::1"]);
+}
+
+#[test]
 fn a_deployment_that_restores_the_probe_keeps_a_maintenance() {
     let cluster = Cluster::start(1);
     set_dead(&cluster, &[ONE, TWO]);
     let (node, file) = (&cluster.nodes[0], cluster.scene.path("example.test.zone"));
     fs::write(&file, format!("{ZONE}app A {ONE}\napp A {TWO}\napp CHECK tcp:1\n")).expect("the directory is ours");
     node.told(&["apply", text(&file)]);
-    node.told(&["check", "maintenance", "app.example.test", ONE]);
+    node.told(&["check", "maintenance", "app.example.test", ONE, "--yes"]);
     node.told(&["check", "set", "app.example.test", "tcp:2"]);
     node.told(&["apply", text(&file)]);
     let zone = node.told(&["zone", "show", ORIGIN]);

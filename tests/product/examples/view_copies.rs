@@ -202,7 +202,7 @@ fn a_change_of_a_check_warns_about_the_views_that_keep_the_former_one() {
         // The view's check differs already, as one that a user has written.
         (format!("check set {NAME} tcp:83"), false),
         (format!("check set {NAME} tcp:83 --view inside"), false),
-        (format!("check maintenance {NAME} 192.0.2.1"), true),
+        (format!("check maintenance {NAME} 192.0.2.1 --yes"), true),
         (format!("check maintenance {NAME} 192.0.2.1 --end"), false),
         (format!("check remove {NAME}"), true),
     ] {

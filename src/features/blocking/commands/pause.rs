@@ -18,6 +18,9 @@ pub(crate) struct PauseArgs {
     end: bool,
     #[command(flatten)]
     group: GroupArg,
+    /// Only for the clients that are in no group, so that bedtimes and the filters of groups stay on
+    #[arg(long, conflicts_with = "group")]
+    ungrouped: bool,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -48,7 +51,10 @@ pub(crate) fn run(args: &PauseArgs) -> Result<Exit, CommandFailure> {
         return Ok(Exit::Ok);
     }
     let time = args.time.map(|time| format!("{}s", time.as_secs()));
-    show_policy_change(&change_policy(&client, PAUSE.with(&PauseRequest { time, group }))?, &args.output.json)
+    show_policy_change(
+        &change_policy(&client, PAUSE.with(&PauseRequest { time, group, ungrouped: args.ungrouped }))?,
+        &args.output.json,
+    )
 }
 
 #[cfg(test)]

@@ -2,11 +2,12 @@
 
 use std::net::IpAddr;
 
+use crate::admin::ApiCall;
 use crate::cli::{
     CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, NameArg, OrExit, WaitArgs, ask, eprint, os_user,
     print_edit, warn,
 };
-use crate::client::ControlClient;
+use crate::client::{ClientError, ControlClient, WOULD_DELETE};
 use crate::features::checks::handlers::CHECK;
 use crate::features::checks::report::CheckReport;
 use crate::features::settings::{CHANGE_SETTING, ChangeSetting};
@@ -17,6 +18,8 @@ use crate::zone::CheckRecord;
 
 /// With a higher TTL, in seconds, caches delay a failover far longer than the probes do.
 const SLOW_TTL: u32 = 300;
+/// The setting with the private addresses that may be probed.
+const NETWORKS: &str = "checks.networks";
 
 const EXAMPLES: &str = "\
 Examples:
@@ -76,6 +79,8 @@ pub(crate) struct CheckMaintenanceArgs {
     /// End the maintenance
     #[arg(long)]
     end: bool,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
 }
 
 pub(crate) fn add(args: &CheckProbeArgs) -> Result<Exit, CommandFailure> {
@@ -95,7 +100,7 @@ pub(crate) fn remove(args: &CheckEditArgs) -> Result<Exit, CommandFailure> {
 }
 
 pub(crate) fn maintenance(args: &CheckMaintenanceArgs) -> Result<Exit, CommandFailure> {
-    let CheckMaintenanceArgs { edit, address, end } = args;
+    let CheckMaintenanceArgs { edit, address, end, confirm } = args;
     let (client, name) = (edit.control.client()?, &edit.name);
     let check = edit.read(&client)?;
     if !check.maintenance.contains(address) && !check.addresses.iter().any(|it| it.address == *address) {
@@ -103,7 +108,9 @@ pub(crate) fn maintenance(args: &CheckMaintenanceArgs) -> Result<Exit, CommandFa
         return Err(CommandFailure::say(Exit::Refused, message));
     }
     let verb = if *end { "remove" } else { "add" };
-    let edited = edit.send(&client, &check, format!("{verb} {name} CHECK {}", CheckRecord::Maintenance(*address)))?;
+    let lines = format!("{verb} {name} CHECK {}", CheckRecord::Maintenance(*address));
+    let request = async |accept_loss| client.send(edit.request(&check, lines.clone(), accept_loss)).await;
+    let edited = confirm.send((WOULD_DELETE, "Start the maintenance?", "nothing was changed"), request)?;
     let CheckReport { mut warnings, is_down, .. } = edit.read(&client)?;
     warnings.extend((!end && is_down).then(|| {
         format!("{name} has no working address left, so it is answered with addresses that are down or in maintenance")
@@ -122,9 +129,11 @@ impl CheckProbeArgs {
             return Err(CommandFailure::say(Exit::Refused, message));
         }
         let removals: String = others.iter().map(|other| format!("remove {name} CHECK {other}\n")).collect();
-        let edited = self.edit.send(&client, &before, format!("add {name} CHECK {record}\n{removals}"))?;
+        let lines = format!("add {name} CHECK {record}\n{removals}");
+        self.confirm_probes(&client, &before, &lines)?;
+        let edited = self.edit.send(&client, &before, lines)?;
         let mut check = self.edit.read(&client)?;
-        if self.offer_networks(&client, &check)? {
+        if permit_probes(&client, &check)? {
             check = self.edit.read(&client)?;
         }
         let CheckReport { mut warnings, ttl, .. } = check;
@@ -148,22 +157,40 @@ impl CheckProbeArgs {
         }
     }
 
-    /// Offers to permit the probes of the name's private addresses. Returns whether the setting has changed.
-    fn offer_networks(&self, client: &ControlClient, check: &CheckReport) -> Result<bool, CommandFailure> {
-        let add = check.unlisted_networks();
-        let networks = add.join(" ");
-        let question =
-            format!("Private addresses are probed only in listed networks. Add {networks} to checks.networks?");
-        if add.is_empty() || !(self.confirm.is_given() || self.confirm.asks() && self.confirm.is_accepted(&question)?) {
-            return Ok(false);
+    /// Fails if the check would have private addresses whose probes the user may not permit, or declines to.
+    fn confirm_probes(&self, client: &ControlClient, before: &CheckReport, lines: &str) -> Result<(), CommandFailure> {
+        let request = RecordsRequest { lines: lines.to_owned(), dry_run: true, ..RecordsRequest::default() };
+        let preview = ask(client.send(EDIT_RECORDS.with(&request).of(&before.zone)))?;
+        let unprobed = preview.diagnostics.into_iter().find(|it| it.code == WarningCode::NoEffect).map(|it| it.text);
+        let Some(unprobed) = unprobed.or_else(|| before.unlisted_warning()) else { return Ok(()) };
+        let permission = CHANGE_SETTING.with(&ChangeSetting { dry_run: true, ..ChangeSetting::of(NETWORKS) });
+        match ask(async { Ok::<_, ClientError>(client.send(permission).await) })? {
+            Err(ClientError::Refused { status: 403, .. }) => {
+                return Err(CommandFailure::say(Exit::Refused, format!("nothing was changed: {unprobed}")));
+            }
+            result => result?,
+        };
+        if !self.confirm.asks() {
+            return Ok(());
         }
-        let request = CHANGE_SETTING.with(&ChangeSetting { add, ..ChangeSetting::of("checks.networks") });
-        ask(client.send(request)).inspect_err(|_| {
-            warn(format!("the health check is stored, but {networks} could not be added to checks.networks"));
-        })?;
-        eprint(&format!("added {networks} to the setting checks.networks\n"));
-        Ok(true)
+        let question =
+            format!("Private addresses are probed only if {NETWORKS} has them. Add those of {}?", before.name);
+        self.confirm.ask(&question, "nothing was changed")
     }
+}
+
+/// Permits the probes of a name's private addresses. Returns whether the setting has changed.
+fn permit_probes(client: &ControlClient, check: &CheckReport) -> Result<bool, CommandFailure> {
+    let add = check.unlisted_networks();
+    if add.is_empty() {
+        return Ok(false);
+    }
+    let networks = add.join(" ");
+    ask(client.send(CHANGE_SETTING.with(&ChangeSetting { add, ..ChangeSetting::of(NETWORKS) }))).inspect_err(|_| {
+        warn(format!("the health check is stored, but {networks} could not be added to {NETWORKS}"));
+    })?;
+    eprint(&format!("added {networks} to the setting {NETWORKS}\n"));
+    Ok(true)
 }
 
 impl CheckEditArgs {
@@ -172,8 +199,13 @@ impl CheckEditArgs {
     }
 
     fn send(&self, client: &ControlClient, check: &CheckReport, lines: String) -> Result<Edited, CommandFailure> {
+        ask(client.send(self.request(check, lines, false)))
+    }
+
+    fn request(&self, check: &CheckReport, lines: String, accept_loss: bool) -> ApiCall<Edited> {
         let request = RecordsRequest {
             lines,
+            accept_loss,
             // Otherwise two concurrent replacements of a probe would both be added.
             seen: check.probes.iter().map(|probe| format!("{} CHECK {probe}\n", check.name)).collect(),
             source: Some("check".to_owned()),
@@ -183,7 +215,7 @@ impl CheckEditArgs {
             note: self.waiting.note.clone(),
             ..RecordsRequest::default()
         };
-        ask(client.send(EDIT_RECORDS.with(&request).of(&check.zone).longer_by(self.waiting.timeout)))
+        EDIT_RECORDS.with(&request).of(&check.zone).longer_by(self.waiting.timeout)
     }
 
     /// Prints an edit. `warnings` are about the check as it is now, and replace the edit's about what has no effect.

@@ -73,6 +73,7 @@ mod tests {
             group: None,
             list: None,
             is_undo: false,
+            is_undone: false,
             is_dnssec: false,
             entry: LogEntry {
                 rows: Vec::new(),

@@ -59,6 +59,9 @@ pub(crate) struct QueriesArgs {
 #[derive(clap::Args, Debug)]
 #[group(multiple = false)]
 struct AnswerArgs {
+    /// Only queries that were neither blocked nor failed
+    #[arg(long)]
+    answered: bool,
     /// Only blocked names
     #[arg(long)]
     blocked: bool,
@@ -72,7 +75,8 @@ struct AnswerArgs {
 
 impl AnswerArgs {
     fn word(&self) -> Option<&'static str> {
-        let words = [(self.blocked, "blocked"), (self.errors, "errors"), (self.slow, "slow")];
+        let words =
+            [(self.answered, "answered"), (self.blocked, "blocked"), (self.errors, "errors"), (self.slow, "slow")];
         words.into_iter().find_map(|(is_wanted, word)| is_wanted.then_some(word))
     }
 }
@@ -195,7 +199,7 @@ fn render(lines: &[QueryLine], with_reasons: bool) -> String {
         table.row([
             times.show(line.at_ms),
             client(line),
-            readable(&line.name),
+            line.unicode_name.as_ref().unwrap_or(&line.name).clone(),
             line.rtype.clone(),
             answer(line).to_owned(),
             source(line),
@@ -252,14 +256,6 @@ fn csv(lines: &[QueryLine]) -> String {
 /// `12 queries`.
 pub(super) fn count(queries: u64) -> String {
     if queries == 1 { "1 query".to_owned() } else { format!("{queries} queries") }
-}
-
-/// An international name in Unicode, if it is valid. JSON and CSV keep the Punycode.
-fn readable(name: &str) -> String {
-    match name.contains("xn--").then(|| idna::domain_to_unicode(name)) {
-        Some((decoded, Ok(()))) => decoded,
-        _ => name.to_owned(),
-    }
 }
 
 #[cfg(test)]

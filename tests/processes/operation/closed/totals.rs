@@ -33,7 +33,7 @@ fn a_scrape_without_a_token_has_the_totals_that_the_alerts_need() {
     let bearer = format!("Authorization: Bearer {}", node.told(&["token", "add", "scrape", "--scope", "read"]).trim());
     assert!(curl(&at, "/metrics", &["-H", &bearer]).1.contains("grapevine_zone_serial{zone=\"example.test.\"}"));
 
-    node.told(&["check", "maintenance", "app.example.test", &closed.ip().to_string()]);
+    node.told(&["check", "maintenance", "app.example.test", &closed.ip().to_string(), "--yes"]);
     until("no alert for an address in maintenance", || total(&at, times[1]).is_none());
 }
 

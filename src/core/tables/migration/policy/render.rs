@@ -41,7 +41,7 @@ impl Tables {
         rows.devices.iter().for_each(|(name, device)| add(PolicyRecord::Device(name), words(device.words())));
         for (key, pause) in rows.pauses.iter().filter(|(_, pause)| pause.until_s > 0) {
             let end = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(pause.until_s));
-            add(Pause::records(key)[0], vec![end.to_string()]);
+            Pause::records(key).into_iter().for_each(|place| add(place, vec![end.to_string()]));
         }
         all
     }

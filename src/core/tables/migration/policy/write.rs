@@ -108,6 +108,11 @@ impl PolicyKind for Device {
 
 impl PolicyKind for Pause {
     fn records(key: &str) -> Vec<PolicyRecord<'_>> {
-        vec![PolicyRecord::Pause(Some(key).filter(|key| *key != Pause::ALL_CLIENTS))]
+        match key {
+            Pause::ALL_CLIENTS => vec![PolicyRecord::Pause(None)],
+            // No release has stored this pause as a record.
+            Pause::UNGROUPED => Vec::new(),
+            group => vec![PolicyRecord::Pause(Some(group))],
+        }
     }
 }
