@@ -31,6 +31,7 @@ impl Feature for ConsoleFeature {
             console_file!("frame/", "layout.js").preloaded(),
             console_file!("frame/", "login.js").preloaded(),
             console_file!("frame/", "main.js").preloaded(),
+            console_file!("frame/", "outcome.js").preloaded(),
             console_file!("frame/", "pages.css"),
             console_file!("frame/", "resource.js").preloaded(),
             console_file!("frame/", "roles.js").preloaded(),

@@ -180,6 +180,8 @@ fn each_pause_is_shown_and_can_be_ended() {
         node.told(&["pause", "1h", "--group", "kids"]);
         browser.click("switch", "Blocking");
         browser.press("For 10 minutes");
+        browser.click("switch", "Also pause the groups: kids");
+        browser.press("Pause blocking");
         browser.await_text("main", "Blocking is paused for all clients\nIt resumes in 10 min");
         browser.await_text("main", "Blocking is paused for group kids");
         assert_eq!(blocked(), [false, false]);
@@ -190,6 +192,14 @@ fn each_pause_is_shown_and_can_be_ended() {
         browser.await_no_text("main", "is paused");
         assert_eq!(blocked(), [true, true]);
     }
+    browser.press("Pause");
+    browser.press("For 1 hour");
+    browser.await_text("dialog", "also ends bedtime");
+    browser.press("Pause blocking");
+    browser.await_text("main", "Blocking is paused for clients without a group");
+    assert_eq!(blocked(), [true, false]);
+    browser.click("switch", "Blocking");
+    until("the end of the pause", || blocked() == [true, true]);
 }
 
 #[test]

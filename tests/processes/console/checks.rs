@@ -2,6 +2,7 @@
 
 use hickory_server::proto::rr::RecordType;
 
+use super::wording::assert_worded;
 use super::{answer, cluster_with_pages, keep, logged_in, undo};
 use crate::support::harness::*;
 use crate::support::web_server::{Behaviour, WebServer};
@@ -16,6 +17,8 @@ fn a_check_can_be_added_permitted_changed_and_removed() {
     browser.press("Add check");
     browser.select("Protocol", "HTTP");
     browser.submit(&[("Name", "www.example.test"), ("Port", &port.to_string()), ("Options", "interval=1s")], "Save");
+    browser.await_text("toast", "chooses “Allow probes”");
+    assert_worded(&browser);
     browser.press("Allow probes*");
     await_answer(&[alive]);
     browser.await_text("main", "HTTP status 503");
@@ -32,6 +35,12 @@ fn a_check_can_be_added_permitted_changed_and_removed() {
     browser.press("Start maintenance*");
     keep(&browser, "the maintenance", || !has_both());
     await_answer(&[alive]);
+    browser.press(&format!("Start maintenance of {alive}"));
+    browser.await_text("dialog", "last working address");
+    browser.press("Continue anyway");
+    undo(&browser, "the second maintenance", has_both);
+    browser.await_text("toast", "Undone: Started the maintenance of");
+    browser.await_text("main", "Start maintenance");
     browser.press("End maintenance*");
     undo(&browser, "its end", has_both);
     browser.press("Remove www.example.test");

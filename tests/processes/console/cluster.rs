@@ -10,13 +10,35 @@ use super::journeys::empty_node;
 use super::settings::value;
 use super::{add_person, cluster_with_pages, keep, logged_in, type_password, undo, visit};
 
+const VIRTUAL_IP: &str = "10.98.0.53";
+
+/// Starts a node on each of the first two machines, adds the administrator `ops`, and moves the test to the third machine.
+pub(super) fn two_machines(scene: &Scene, net: &Net) -> Vec<Node> {
+    let mut nodes: Vec<Node> = Vec::new();
+    for index in 0..2 {
+        let mut node = scene.node(&format!("ns{}", index + 1)).flag("--http", format!("10.98.0.{}:8053", index + 1));
+        net.place(&mut node, index, 53);
+        match nodes.first() {
+            Some(first) => node = node.joining(first),
+            None => node.save(ORIGIN, ZONE),
+        }
+        node.start();
+        nodes.push(node);
+    }
+    until("the cluster", || nodes.iter().all(|node| node.sees_alive(2)));
+    add_person(&nodes[0], "ops", "admin");
+    net.enter(2);
+    nodes
+}
+
 #[test]
 fn the_cluster_page_invites_saves_a_backup_and_forgets_members() {
     let mut cluster = cluster_with_pages(2);
     let browser = logged_in(&cluster.nodes[0], "admin", "cluster");
     browser.press("Add node");
     let invitation = copied(&browser);
-    assert!(invitation.starts_with("grapevine join 127.0.0.1 --token ") && invitation.len() > 50, "{invitation}");
+    let start = format!("grapevine join {} --token ", cluster.nodes[0].gossip);
+    assert!(invitation.starts_with(&start) && invitation.len() > 50, "{invitation}");
 
     browser.download_to(&cluster.scene.path("downloads"));
     visit(&browser, "settings/backup", "Migration");
@@ -42,6 +64,9 @@ fn the_cluster_page_invites_saves_a_backup_and_forgets_members() {
         browser.press(if is_killed { "Nodes > Remove… node2" } else { "Remove… node2" });
         browser.press("Remove node");
         until("the removal", || !cluster.nodes[0].told(&["status"]).contains("node2 "));
+        if is_killed {
+            browser.await_text("Member events", "removed by an administrator");
+        }
         cluster.nodes[1].start();
         until("the return", || cluster.nodes.iter().all(|node| node.sees_alive(2)));
     }
@@ -86,22 +111,8 @@ fn the_first_steps_subscribe_to_a_list_choose_a_provider_and_can_be_hidden() {
 #[test]
 #[ignore = "needs root: makes network namespaces"]
 fn a_virtual_ip_is_added_handed_over_and_takes_the_console_along() {
-    const VIRTUAL_IP: &str = "10.98.0.53";
     let (scene, net) = (Scene::new(), Net::new(3));
-    let mut nodes: Vec<Node> = Vec::new();
-    for index in 0..2 {
-        let mut node = scene.node(&format!("ns{}", index + 1)).flag("--http", format!("10.98.0.{}:8053", index + 1));
-        net.place(&mut node, index, 53);
-        match nodes.first() {
-            Some(first) => node = node.joining(first),
-            None => node.save(ORIGIN, ZONE),
-        }
-        node.start();
-        nodes.push(node);
-    }
-    until("the cluster", || nodes.iter().all(|node| node.sees_alive(2)));
-    add_person(&nodes[0], "ops", "admin");
-    net.enter(2);
+    let nodes = two_machines(&scene, &net);
     // During a handover, both nodes have the address for a moment.
     let holder = || {
         let index = net.holder(VIRTUAL_IP)?;
@@ -142,6 +153,30 @@ fn a_virtual_ip_is_added_handed_over_and_takes_the_console_along() {
     net.plug(last, false);
     browser.await_text("toast", &format!("You are now connected to {}", nodes[1 - last].name));
     assert_eq!(browser.value("Name"), "typed");
+}
+
+#[test]
+#[ignore = "needs root: makes network namespaces"]
+fn a_user_at_the_virtual_ip_drains_its_holder_and_stays_connected() {
+    let (scene, net) = (Scene::new(), Net::new(3));
+    let nodes = two_machines(&scene, &net);
+    nodes[0].told(&["settings", "set", "dns.service", VIRTUAL_IP]);
+    let first = wait_for("a holder", || net.holder(VIRTUAL_IP).ok_or("none"));
+    let (drained, other) = (&nodes[first].name, &nodes[1 - first].name);
+    let browser = Browser::start(false);
+    browser.resize(1280, 900);
+    browser.open(&format!("https://{VIRTUAL_IP}:8053/#cluster"));
+    type_password(&browser, "ops");
+    browser.press(&format!("Drain {drained}"));
+    until("the handover", || net.holder(VIRTUAL_IP) == Some(1 - first));
+    browser.await_text("page", &format!("Connected to {other}"));
+    browser.await_text("Nodes", "Drained");
+    let dns = format!("{VIRTUAL_IP}:53").parse().expect("an address");
+    assert_eq!(dig(dns, &["+short", "www.example.test"]).trim(), "192.0.2.80");
+    until("the outcome", || browser.shows("toast", "Drained") || browser.shows("toast", "now connected"));
+    assert!(!browser.shows("page", "did not respond"));
+    browser.press("End drain*");
+    until("the end of the drain", || !nodes[first].told(&["status"]).contains("drained"));
 }
 
 /// A test cannot start so many nodes, so the page gets a state with copies of a real member.

@@ -4,9 +4,11 @@ use crate::support::browser::{Browser, TAB};
 use crate::support::client::dig;
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
+use crate::support::network::Net;
 use crate::zones::views::clients::command;
 
-use super::{add_person, answer, cluster_with_pages, healthy_cluster, logged_in, undo, visit};
+use super::cluster::two_machines;
+use super::{add_person, answer, cluster_with_pages, healthy_cluster, logged_in, type_password, undo, visit};
 
 fn www(node: &Node) -> String {
     let mut addresses = Vec::from_iter(answer(node, "www.example.test").lines().map(str::to_owned));
@@ -132,6 +134,47 @@ fn an_edit_in_the_table_conflicts_with_one_across_a_partition() {
     command(&cluster.nodes[1], "record set example.test www A 192.0.2.82 --wait local");
     cluster.nodes[0].start();
     visit(&browser, "history", "was changed concurrently");
+}
+
+#[test]
+#[ignore = "needs root: makes network namespaces"]
+fn two_users_who_save_one_record_on_two_nodes_are_both_told() {
+    let (scene, net) = (Scene::new(), Net::new(3));
+    let nodes = two_machines(&scene, &net);
+    add_person(&nodes[0], "ann", "edit");
+    command(&nodes[0], "record add example.test www A 192.0.2.90 --wait all");
+    let browsers = [(1, "ops"), (2, "ann")].map(|(host, user)| {
+        let browser = Browser::start(false);
+        browser.open(&format!("https://10.98.0.{host}:8053/#zones/example.test."));
+        type_password(&browser, user);
+        change_www(&browser, &format!("192.0.2.8{host}"));
+        // The page holds its request back, so that both leave within a short outage of the link.
+        browser.script(
+            "const send = fetch;
+            window.fetch = (url, options) => options?.method !== 'POST' ? send(url, options)
+                : new Promise(resolve => window.release = resolve).then(() => (window.fetch = send)(url, options))",
+        );
+        browser.press("Save changes");
+        until("the request", || browser.script("return 'release' in window") == true);
+        browser
+    });
+    // Packets to a wrong MAC address are lost without an error, so the nodes keep waiting for each other.
+    (0..2).for_each(|it| net.ip(it, &format!("neigh replace 10.98.0.{} lladdr 02:00:00:00:00:99 dev eth", 2 - it)));
+    browsers.iter().for_each(|browser| drop(browser.script("release()")));
+    until("both edits", || nodes.iter().all(|node| !www(node).contains("192.0.2.80")));
+    (0..2).for_each(|it| net.ip(it, &format!("neigh del 10.98.0.{} dev eth", 2 - it)));
+
+    for browser in &browsers {
+        browser.await_text("main", "www.example.test. A was changed concurrently");
+        browser.await_text("toast", "Saved 1 change");
+    }
+    // On a busy machine, the outage can last until the nodes stop waiting for each other.
+    let is_told =
+        |browser: &Browser| browser.shows("toast", "Conflict in www") || browser.shows("toast", "Not confirmed");
+    assert!(browsers.iter().any(is_told));
+    browsers[1].press("Keep www.example.test. 300 IN A 192.0.2.82, www.example.test. 300 IN A 192.0.2.90");
+    until("the choice", || www(&nodes[0]) == "192.0.2.82 192.0.2.90");
+    browsers[0].await_no_text("main", "changed concurrently");
 }
 
 #[test]

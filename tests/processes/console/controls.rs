@@ -137,7 +137,7 @@ fn the_download_has_all_queries_that_match_the_filter() {
         let file = std::fs::read_to_string(cluster.scene.path("queries.csv")).unwrap_or_default();
         if file.is_empty() { Err("it is not there") } else { Ok(file) }
     });
-    let name_in = |row: &str| row.split(',').nth(3).expect("a name").trim_matches('"').to_owned();
+    let name_in = |row: &str| row.split(',').nth(4).expect("a name").trim_matches('"').to_owned();
     let rows: Vec<String> = file.lines().skip(1).map(name_in).collect();
     assert_eq!(rows.len(), names.len());
     assert!(rows.into_iter().collect::<BTreeSet<_>>() == names);

@@ -100,6 +100,7 @@ fn a_household_gives_a_childs_device_evening_hours_and_safe_search() {
     step(&browser, "household-5-blocking");
     browser.press("Pause");
     browser.press("Custom…");
+    browser.click("switch", "Also pause*");
     browser.submit(&[("Duration", "7")], "Pause blocking");
     browser.await_text("main", "resumes in 7 min");
     undo(&browser, &node, &format!("ads.example A {KID}"), [REAL, "NXDOMAIN"]);
@@ -135,8 +136,7 @@ fn another_products_configuration_is_previewed_imported_and_undone() {
     browser.press("1 option to import");
     browser.await_text("dialog", "address");
     step(&browser, "household-import");
-    browser.press("Resulting changes");
-    browser.await_text("dialog", "nas.lan. A 10.0.0.9");
+    browser.await_text("dialog", "Added local name nas.lan A 10.0.0.9");
     assert_outcomes(node.dns, &[("nas.lan", REAL)]);
     browser.press("Import");
     await_outcome(&node, "nas.lan", "10.0.0.9");

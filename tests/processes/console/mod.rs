@@ -13,6 +13,7 @@ mod frame;
 mod groups;
 mod journeys;
 mod local;
+mod outcomes;
 mod page;
 mod pictures;
 mod privacy;

@@ -54,6 +54,30 @@ fn an_editor_of_one_zone_has_controls_only_there() {
     assert_eq!(buttons(&browser, "zones/other.test.", "SOA"), ["Export"]);
     let own = buttons(&browser, "zones/example.test.", "192.0.2.80").join(" ");
     assert!(own.contains("Edit as text") && !own.contains("Sign"), "{own}");
+
+    let token =
+        format!("Authorization: Bearer {}", cluster.nodes[0].told(&["token", "add", "ci", "--scope", "edit"]).trim());
+    let edit = |zone| serde_json::json!({ "records": { "zone": zone, "lines": "add both A 192.0.2.9" } });
+    let body = serde_json::json!({ "changes": [edit(ORIGIN), edit("other.test")] }).to_string();
+    assert_eq!(curl(&page_of(&cluster.nodes[0]), "v1/changes", &["-H", &token, "-d", &body]).0, "200");
+    command(
+        &cluster.nodes[0],
+        "record add example.test pool A 127.0.68.1\ncheck add pool.example.test tcp:80 --yes\nblock a.example\n\
+         view add inside 10.0.0.0/8\nrecord add example.test in A 10.0.0.1 --view inside\nzone remove other.test --yes\n\
+         local add nas.lan A 10.0.0.9\ngroup add kids\nrecord add example.test own A 192.0.2.9",
+    );
+    let offered = buttons(&browser, "history", "own.example.test");
+    assert!(offered.iter().any(|it| it == "Undo Added own.example.test"), "{offered:?}");
+    let refused = browser.script(
+        r#"return Promise.all(["api", "phrases"].map(it => import(`/console/${it}.js`))).then(async ([api, words]) => {
+            const offered = words.groupChanges(await api.get("/v1/changes")).filter(words.isReversible);
+            const tryUndo = parts => api.post("/v1/undo", { id: parts[0].id, dry_run: true })
+                .then(() => [], error => error.status === 403 ? [error.message] : []);
+            return (await Promise.all(offered.map(tryUndo))).flat().join();
+        })"#,
+    );
+    assert_eq!(refused, "");
+    assert!(browser.shows("Main", "Zones") && !browser.shows("Main", "Users") && !browser.shows("Main", "Query log"));
 }
 
 #[test]

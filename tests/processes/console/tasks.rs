@@ -75,6 +75,7 @@ fn each_task_works_by_keyboard_and_by_finger_in_few_clicks() {
         person.choose("button", "Pause");
         person.choose("button", "For 10 minutes");
         type_password(&browser, "ops");
+        person.choose("button", "Pause blocking");
         until("the pause", || browser.shows("toast", "Paused"));
         until("the way back", || browser.shows("toast", "Undo"));
         person.choose("button", "Undo");

@@ -50,7 +50,7 @@ fn a_zone_is_created_by_name_from_a_primary_or_from_a_file_and_deleted() {
     visit(&browser, "zones/example.test.", "192.0.2.80");
     browser.download_to(&cluster.scene.path(""));
     browser.press("Import");
-    browser.press("Close");
+    browser.press("Cancel");
     browser.press("Export");
     let file = cluster.scene.path("example.test.zone");
     let content = wait_for("the file", || std::fs::read_to_string(&file));

@@ -4,7 +4,7 @@ import { get, post } from "./api.js";
 import { button, copyable, field, iconButton, input, pagedTable, rowButton, select } from "./controls.js";
 import { confirmAction, dialog } from "./dialog.js";
 import { displayName, plain } from "./format.js";
-import { domainOf, splitWords } from "./input.js";
+import { domainOf, isNetwork, splitWords } from "./input.js";
 import { ACTIONS, badge, bold, card, paragraph } from "./layout.js";
 import { isOfConfiguration } from "./phrases.js";
 import { Resource } from "./resource.js";
@@ -92,11 +92,13 @@ function addAccessRule(keys) {
   function submit({ network, zone, names, types }) {
     if ([network, zone, names].some((it) => /[\s,]/.test(it ?? "")))
       throw new Error("A rule has one client, one zone and one name or pattern. Add a rule for each.");
+    if (!chosen.key && !isNetwork(network.split("#")[0]))
+      throw new Error(`“Address or network”: ${network} is not an IP address or a network.`);
     const parts = [
       chosen.key || network,
       chosen.action,
       domainOf(zone),
-      names || (types && "all"),
+      (names && domainOf(names)) || (types && "all"),
       types && splitWords(types).join(","),
     ];
     const rule = parts.filter(Boolean).join(" ");

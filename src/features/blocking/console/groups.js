@@ -7,7 +7,7 @@ import { dialog } from "./dialog.js";
 import { scheduleText, shortList, shortNetwork } from "./format.js";
 import { clientOf, slug, splitWords } from "./input.js";
 import { bold, paragraph, small, soft } from "./layout.js";
-import { customPause } from "./pauses.js";
+import { startPause } from "./pauses.js";
 import { may } from "./roles.js";
 import { rulesOf } from "./rules.js";
 import { save } from "./save.js";
@@ -135,7 +135,7 @@ export function groupRow(group, timeZone) {
       bedtime.map(scheduleText).join("; ") || soft("None"),
       may.editBlocking() && [
         rowButton("Bedtime…", name, () => editBedtime(name, bedtime, timeZone)),
-        rowButton("Pause blocking…", name, () => customPause(name)),
+        rowButton("Pause blocking…", name, () => startPause(name)),
         iconButton("edit", `Edit ${name}`, () => editGroup(group)),
         iconButton("trash", `Remove ${name}`, () => removeGroup(name)),
       ],

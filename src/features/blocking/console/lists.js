@@ -88,7 +88,11 @@ function listRow(report, list, hits) {
       !enabled
         ? badge("neutral", "Disabled")
         : problem
-          ? [badge("bad", "Failed"), small(nodeText(problem))]
+          ? [
+              badge("bad", "Failed"),
+              small(nodeText(problem)),
+              Boolean(list.rules) && small("The rules of the last download still apply."),
+            ]
           : list.read_ms
             ? ago(list.read_ms)
             : badge("neutral", "Downloading"),

@@ -16,7 +16,10 @@ import { periodFields, readPeriod } from "./schedule.js";
 /** @import { TableRow } from "./layout.js" */
 /** @import { BlockingReport, Child, DeviceReport, DevicesReport, Edited, ListedName } from "./types" */
 
-/** @typedef {ListedName & { group?: string, device?: string }} Rule */
+/** @typedef {ListedName & { group?: string, device?: string, isImported?: boolean }} Rule */
+
+/** The policy zone in which an import stores the rules for exact names. */
+const IMPORTED = "imported.";
 
 /** Marks a device among the groups of a selection. The name of a group has no space. */
 const DEVICE = "device ";
@@ -41,11 +44,16 @@ async function allRules() {
   const ofDevices = device_rules.map(
     (it) => /** @type {Rule} */ ({ ...it, action: "", effect: it.allow ? "allowed" : "blocked" }),
   );
-  return [ofDevices, ...(await Promise.all([...groups.map((it) => rulesOf(it.name)), rulesOf()]))].flat();
+  const imported = get(`/v1/zones/${segment(IMPORTED)}/names`).then(
+    (/** @type {ListedName[]} */ all) => all.map((it) => ({ ...it, isImported: true })),
+    (error) => ([403, 404].includes(error.status) ? [] : Promise.reject(error)),
+  );
+  return [ofDevices, ...(await Promise.all([...groups.map((it) => rulesOf(it.name)), rulesOf(), imported]))].flat();
 }
 
 /** Removes one rule. The rules for the same name with other schedules stay. @param {Rule} rule */
-async function removeRule({ name, group, device, schedule }) {
+async function removeRule({ name, group, device, schedule, isImported }) {
+  if (isImported) return post(`/v1/zones/${segment(IMPORTED)}/unblock?wait=all`, { names: [name] });
   const scope = { names: [name], group, device };
   // Without a schedule, `unblock` removes all rules for the name.
   const others = schedule
@@ -78,11 +86,14 @@ function ruleRow(rule) {
     rule.name === "*" ? "all domains" : plain(rule.name),
     rule.schedule && scheduleText(rule.schedule),
   ];
-  const key = `${name} for ${scopeText(rule)}${schedule ? `, ${schedule}` : ""}`;
+  const key = `${name} for ${scopeText(rule)}${schedule ? `, ${schedule}` : ""}${rule.isImported ? ", imported" : ""}`;
   return {
     key,
     cells: [
-      rule.name === "*" ? "All domains" : code(name),
+      [
+        rule.name === "*" ? "All domains" : code(name),
+        rule.isImported && small("Imported, and may cover only this name"),
+      ],
       {
         blocked: badge("accent", "Block"),
         allowed: badge("ok", "Allow"),
@@ -90,7 +101,7 @@ function ruleRow(rule) {
       }[rule.effect],
       capitalised(scopeText(rule)),
       schedule ?? soft("Always"),
-      may.editBlocking() &&
+      (rule.isImported ? may.editZone(IMPORTED) : may.editBlocking()) &&
         iconButton("trash", `Remove ${key}`, () => save(() => removeRule(rule), `Removed the rule for ${name}`)),
     ],
   };

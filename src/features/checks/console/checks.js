@@ -38,14 +38,25 @@ const STATES = {
   not_probed: ["warn", "Not probed"],
 };
 
+/** Replaces the warning that names a command. @param {string[]} warnings @param {CheckReport} check */
+const withOwnRemedy = (warnings, { name, unlisted }) =>
+  warnings.map((it) =>
+    it === unlisted
+      ? `${displayName(name)} has private addresses. They count as working until an administrator chooses “Allow probes”.`
+      : it,
+  );
+
 /** @param {CheckReport} check @param {string[]} lines @param {string} outcome */
 function change(check, lines, outcome) {
   const seen = check.probes.map((it) => `${check.name} CHECK ${it}`).join("\n");
-  return save(
-    () =>
-      post(`/v1/zones/${segment(check.zone)}/records`, { lines: lines.join("\n"), seen, source: "check", wait: "all" }),
-    outcome,
-  );
+  /** @param {boolean} accept_loss */
+  async function request(accept_loss) {
+    const body = { lines: lines.join("\n"), seen, source: "check", wait: "all", accept_loss };
+    const edited = await post(`/v1/zones/${segment(check.zone)}/records`, body);
+    const after = await get(`/v1/checks/${segment(check.name)}`).catch(() => check);
+    return { ...edited, warnings: withOwnRemedy(edited.warnings ?? [], after) };
+  }
+  return save(request, outcome);
 }
 
 /**
@@ -153,7 +164,7 @@ function checkCard(check) {
   return card(
     name,
     { aside, mark: check.is_down && stateBadge("bad", "No address works") },
-    warningBanners(check.warnings),
+    warningBanners(withOwnRemedy(check.warnings, check)),
     table(
       [["Address"], ["State"], ["Since"], ["Seen by"], ["Details"], ACTIONS],
       check.addresses.map((it) => addressRow(check, it)),

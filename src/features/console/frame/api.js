@@ -1,6 +1,6 @@
 /** The client of the HTTP API: requests, and the stream of the cluster's state. */
 
-/** @import { ChangedSet, OneChange, PageState, SessionReport } from "./types" */
+/** @import { ChangedSet, ErrorBody, OneChange, PageState, SessionReport } from "./types" */
 
 const TOKEN = "grapevine-token";
 const REQUEST_TIMEOUT_MS = 60000;
@@ -11,10 +11,12 @@ const RECONNECT_MS = 300;
 
 /** An error response. The status is 0 if there was no response. */
 export class ApiError extends Error {
-  /** @param {string} message @param {number} status */
-  constructor(message, status) {
+  /** @param {string} message @param {number} status @param {ErrorBody | null} [body] */
+  constructor(message, status, body) {
     super(message);
     this.status = status;
+    this.code = body?.code;
+    this.subject = body?.subject;
   }
 }
 
@@ -52,7 +54,7 @@ export async function send(url, options) {
   });
   if (response.ok) return response;
   const body = await response.json().catch(() => null);
-  throw new ApiError(body?.error ?? `The request failed with HTTP status ${response.status}.`, response.status);
+  throw new ApiError(body?.error ?? `The request failed with HTTP status ${response.status}.`, response.status, body);
 }
 
 /** @param {string} method @param {string} url @param {unknown} [body] @returns {Promise<any>} */

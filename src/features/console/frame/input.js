@@ -9,6 +9,13 @@ export const splitWords = (text) => text.split(/[\s,]+/).filter(Boolean);
 export const addressType = (text) =>
   /^\d+(\.\d+){3}$/.test(text) ? "A" : /^[\da-f]*:[\da-f]*:[\da-f:.]*$/i.test(text) ? "AAAA" : undefined;
 
+/** Whether a text is a valid IP address or network. @param {string} text */
+export function isNetwork(text) {
+  const [, address = "", prefix = 0] = /^([^/]+)(?:\/(\d+))?$/.exec(text) ?? [];
+  if (addressType(address) === "A") return address.split(".").every((it) => Number(it) < 256) && Number(prefix) <= 32;
+  return URL.canParse(`http://[${address}]`) && Number(prefix) <= 128;
+}
+
 /** The domain name in a URL, or the text itself, with international labels in Punycode. @param {string} text */
 export function domainOf(text) {
   // The names of classless reverse zones have a slash too (RFC 2317).
@@ -76,9 +83,17 @@ export function ownerName(text, zone) {
   return relative.endsWith(".") ? name : relative;
 }
 
+const STRING = /"(?:[^"\\]|\\.)*"/g;
+/** Quoted strings as in a zone file: with an optional owner and type, parentheses and comment. DKIM tools print that. */
+const WRITTEN_STRINGS = new RegExp(
+  String.raw`^(?:(?:[^\s"]+\s+){0,3}TXT\s*)?(?:\(\s*)?((?:${STRING.source}\s*)+)(?:\)\s*)?(?:;.*)?$`,
+  "s",
+);
+
 /** A text as character-strings (RFC 1035 §3.3). Providers often show it in that form already. @param {string} text */
 export function quoted(text, maxBytes = 255) {
-  if (/^("([^"\\]|\\.)*"\s*)+$/.test(text)) return text;
+  const written = WRITTEN_STRINGS.exec(text)?.[1];
+  if (written) return written.match(STRING)?.join(" ") ?? written;
   const strings = [""];
   for (const letter of text.replace(/^“(.*)”$/, "$1")) {
     if (new TextEncoder().encode(strings.at(-1) + letter).length > maxBytes) strings.push("");

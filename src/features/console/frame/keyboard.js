@@ -4,7 +4,7 @@ import { run, toggle } from "./controls.js";
 import { dialog } from "./dialog.js";
 import { byId, html } from "./dom.js";
 import { table } from "./layout.js";
-import { PAGES, current } from "./router.js";
+import { current, ownPages } from "./router.js";
 import { undoLast } from "./save.js";
 
 const hasSingleKeys = () => localStorage.getItem("keys") !== "off";
@@ -43,7 +43,7 @@ function shortcut(key, target) {
       /** @type {HTMLElement | undefined} */ (rows[rows.indexOf(row) + step]?.querySelector("a, button"))?.focus();
   }
   if (!hasSingleKeys()) return undefined;
-  const page = PAGES[Number(key) - 1];
+  const page = ownPages()[Number(key) - 1];
   if (page) return () => (location.hash = page.name);
   return { "/": () => byId("search").focus(), n: current.page?.create, u: undoLast }[key];
 }

@@ -61,8 +61,8 @@ function receive(state) {
   live.state = state;
   if (before?.at_ms !== state.at_ms) live.offset = state.at_ms - Date.now();
   measureRates(state);
-  if (before && before.node !== state.node)
-    notify(`${before.node} stopped responding. You are now connected to ${state.node}.`);
+  // The address can also have moved because of a drain.
+  if (before && before.node !== state.node) notify(`You are now connected to ${state.node} instead of ${before.node}.`);
   const fresh = state.changes.filter((it) => it.number > (before?.changes[0]?.number ?? -1));
   // The state has only the newest changes, and each node numbers them by itself.
   const isComplete = before?.node === state.node && fresh.length < Math.max(state.changes.length, 1);
@@ -121,7 +121,7 @@ function onDrag(event) {
   if (!event.dataTransfer?.types.includes("Files") || document.querySelector("dialog [type=file]")) return;
   event.preventDefault();
   const files = [...event.dataTransfer.files];
-  if (event.type === "drop") run(async () => (await import("./upload.js")).importZones(files));
+  if (event.type === "drop") run(async () => (current.page?.drop ?? (await import("./upload.js")).importZones)(files));
 }
 
 addEventListener("redraw", render);

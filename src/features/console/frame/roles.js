@@ -8,6 +8,17 @@ import { displayName, withoutView } from "./format.js";
 /** @param {(session: SessionReport) => boolean} isPermitted */
 const permits = (isPermitted) => !live.session?.who || isPermitted(live.session);
 
+/** The permission without which a page is empty. @type {Record<string, "is_admin" | "sees_queries" | "reads_settings">} */
+const PAGE_NEEDS = {
+  queries: "sees_queries",
+  local: "reads_settings",
+  views: "reads_settings",
+  blocking: "reads_settings",
+  clients: "reads_settings",
+  users: "is_admin",
+  settings: "reads_settings",
+};
+
 export const may = {
   administer: () => permits((it) => it.is_admin),
   editBlocking: () => permits((it) => it.edits),
@@ -18,6 +29,8 @@ export const may = {
   editZone: (zone) => may.editRecords(zone) && permits((it) => it.reads_settings),
   /** A user who is limited to some zones can create only those. @param {(zone: string) => boolean} exists */
   createZone: (exists) => may.editZone() && permits((it) => it.edits_records || !it.zones.every(exists)),
+  /** @param {string} page its name */
+  openPage: (page) => permits((it) => !(page in PAGE_NEEDS) || it[PAGE_NEEDS[page]]),
 };
 
 /** @param {string} subject */

@@ -5,6 +5,7 @@ import { closeDialogs, hasTypedText, mayDiscard } from "./dialog.js";
 import { byId, redraw } from "./dom.js";
 import { heading } from "./layout.js";
 import { closeResources } from "./resource.js";
+import { may } from "./roles.js";
 
 /** @import { Child, PageState } from "./types" */
 
@@ -14,10 +15,13 @@ import { closeResources } from "./resource.js";
  * @property {(state: PageState) => Child} render
  * @property {() => unknown} [create] The action of the key `n`.
  * @property {() => boolean} [hasDrafts]
+ * @property {(files: File[]) => unknown} [drop] Takes dropped files, instead of the zone import.
  */
 
 /** The pages that the features register. @type {{ position: number, name: string, title: string, icon: string }[]} */
 export const PAGES = JSON.parse(byId("pages").textContent || "[]");
+/** The pages that the user can use. */
+export const ownPages = () => PAGES.filter((it) => may.openPage(it.name));
 /** The names in the URLs of earlier releases. */
 const FORMER_NAMES = new Map([
   ["", "dashboard"],

@@ -5,16 +5,16 @@ import { button, iconButton } from "./controls.js";
 import { byId, html, update } from "./dom.js";
 import { icon, nodeText } from "./layout.js";
 import { authorised } from "./login.js";
-import { nodesOf } from "./nodes.js";
-import { changeTitle, isReversible } from "./phrases.js";
+import { outcomeNotes, outcomeSummary } from "./outcome.js";
+import { isReversible, wholeTitle } from "./phrases.js";
 import { refreshResources } from "./resource.js";
 
-/** @import { ChangedSet, Edited, ZoneChange } from "./types" */
+/** @import { ZoneChange } from "./types" */
 
 /** How long a toast without a warning or an undo stays. */
 const TOAST_MS = 8000;
 
-/** @type {{ text: string, warnings: string[], change?: ZoneChange } | null} */
+/** @type {{ text: string, warnings: string[], change?: ZoneChange[] } | null} */
 let toast = null;
 /** The number of changes in progress. Meanwhile, Undo would revert an earlier change than the user expects. */
 let running = 0;
@@ -43,7 +43,7 @@ export function dismissToast() {
   renderToast();
 }
 
-/** @param {string} text @param {string[]} [warnings] @param {ZoneChange} [change] the change that Undo reverts */
+/** @param {string} text @param {string[]} [warnings] @param {ZoneChange[]} [change] the parts that Undo reverts */
 export function notify(text, warnings = [], change) {
   const shown = (toast = { text, warnings, change });
   if (!change && !warnings.length) setTimeout(() => toast === shown && dismissToast(), TOAST_MS);
@@ -73,13 +73,10 @@ export async function save(request, message) {
     const outcome = /** @type {any} */ (result) ?? {};
     // A request that changed nothing must not offer to undo another change.
     const made = outcome.changed === false ? [] : (await ownChanges(10))?.filter((it) => it.number > before);
-    const change = made?.find((it) => !outcome.set || it.set === outcome.set);
+    const id = made?.find((it) => !outcome.set || it.set === outcome.set)?.id;
+    const change = made?.filter((it) => it.id === id) ?? [];
     const text = typeof message === "string" ? message : await message(result);
-    notify(
-      `${text}.${replicationText(outcome)}`,
-      warningsOf(outcome),
-      change && made && isReversible(made) ? change : undefined,
-    );
+    notify(outcomeSummary(text, outcome), outcomeNotes(outcome), id && made && isReversible(made) ? change : undefined);
     return result;
   } finally {
     running--;
@@ -88,25 +85,10 @@ export async function save(request, message) {
   }
 }
 
-/** @param {Partial<Edited & ChangedSet>} outcome */
-function replicationText(outcome) {
-  const spread = outcome.spread ?? outcome.zones?.find((it) => it.spread)?.spread;
-  if (outcome.changed === false) return " Nothing had to change.";
-  // The outcome does not count stopped nodes.
-  const total = Math.max(spread?.live ?? 0, live.state ? nodesOf(live.state).length : 0);
-  return spread && total > 1 ? ` Saved on ${spread.seen} of ${total} nodes.` : "";
-}
-
-/** @param {{ warnings?: string[], record_warnings?: string[], warning?: string, unconfirmed?: string }} outcome */
-function warningsOf({ warnings = [], record_warnings = [], warning, unconfirmed }) {
-  const pending = unconfirmed && `Not confirmed by ${unconfirmed}. The change applies there once contact is restored.`;
-  return [...warnings, ...record_warnings, warning, pending].flatMap((it) => it || []);
-}
-
-/** @param {ZoneChange} change */
-export async function undoChange(change) {
-  const result = await authorised((accept_loss) => post("/v1/undo", { id: change.id, accept_loss }));
-  notify(`Undone: ${changeTitle([change])}.`, result.warnings);
+/** @param {ZoneChange[]} parts those of one change */
+export async function undoChange(parts) {
+  const result = await authorised((accept_loss) => post("/v1/undo", { id: parts[0].id, accept_loss }));
+  notify(outcomeSummary(`Undone: ${wholeTitle(parts)}`, result), outcomeNotes(result));
   refreshResources();
 }
 

@@ -1,15 +1,16 @@
-/** The search in the top bar, for pages, zones, records, clients and nodes. */
+/** The search in the top bar, for pages, zones, records, local names, clients, nodes and settings. */
 
-import { get, queryString } from "./api.js";
+import { get, live, queryString } from "./api.js";
 import { input } from "./controls.js";
 import { byId, html, redraw } from "./dom.js";
 import { displayName, plain, segment } from "./format.js";
 import { domainOf } from "./input.js";
 import { bold, icon, small, soft } from "./layout.js";
+import { SETTING_TITLES } from "./phrases.js";
 import { may } from "./roles.js";
-import { PAGES } from "./router.js";
+import { ownPages } from "./router.js";
 
-/** @import { Child, FoundReport } from "./types" */
+/** @import { Child, FoundReport, LocalReport, SettingsReport } from "./types" */
 
 /** @typedef {[kind: string, label: Child, href: string]} SearchResult */
 
@@ -17,8 +18,34 @@ import { PAGES } from "./router.js";
 let results = [];
 let [typed, selected] = ["", 0];
 
+/** The keys of all settings, once they are loaded. @type {string[] | undefined} */
+let settingKeys;
+
+/** @param {string} text in lower case @returns {Promise<SearchResult[]>} */
+async function findInConfiguration(text) {
+  if (!live.session?.reads_settings) return [];
+  /** @type {[LocalReport, SettingsReport | false]} */
+  const [{ records }, report] = await Promise.all([
+    get("/v1/local", { text, limit: 4 }),
+    !settingKeys && get("/v1/settings"),
+  ]);
+  if (report) settingKeys = report.settings.map((it) => it.key);
+  const keys = (settingKeys ?? []).filter((key) => `${key} ${SETTING_TITLES[key] ?? ""}`.toLowerCase().includes(text));
+  return /** @type {SearchResult[]} */ ([
+    ...records.map(({ name, data }) => [
+      "Local",
+      [bold(displayName(name)), soft(` ${data}`)],
+      `#local${queryString({ text: plain(name) })}`,
+    ]),
+    ...keys
+      .slice(0, 4)
+      .map((key) => ["Setting", bold(SETTING_TITLES[key] ?? key), `#settings/all${queryString({ text: key })}`]),
+  ]);
+}
+
 /** @param {string} text @returns {Promise<SearchResult[]>} */
 async function lookUp(text) {
+  const configuration = findInConfiguration(text.toLowerCase()).catch(() => []);
   /** @type {Partial<FoundReport>} */
   const {
     zones = [],
@@ -38,11 +65,10 @@ async function lookUp(text) {
       ]),
     ...clients.map((client) => ["Client", bold(client), `#queries${queryString({ client })}`]),
     ...nodes.slice(0, 3).map((node) => ["Node", bold(node), "#cluster"]),
-    ...PAGES.filter((it) => it.title.toLowerCase().includes(text.toLowerCase())).map((it) => [
-      "Page",
-      bold(it.title),
-      `#${it.name}`,
-    ]),
+    ...ownPages()
+      .filter((it) => it.title.toLowerCase().includes(text.toLowerCase()))
+      .map((it) => ["Page", bold(it.title), `#${it.name}`]),
+    ...(await configuration),
     ["Action", ["Look up ", bold(text)], `#queries${queryString({ why: text })}`],
     ...(may.editBlocking()
       ? [["Action", ["Block or allow ", bold(text)], `#blocking${queryString({ name: text })}`]]

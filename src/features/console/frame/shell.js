@@ -9,7 +9,7 @@ import { footer, icon } from "./layout.js";
 import { changePassword, logIn, logOut } from "./login.js";
 import { nodesOf, worstFirst } from "./nodes.js";
 import { problemsOf } from "./problems.js";
-import { PAGES, current } from "./router.js";
+import { current, ownPages } from "./router.js";
 import { notify } from "./save.js";
 import { globalSearch } from "./search.js";
 
@@ -55,7 +55,7 @@ function accountActions() {
 
 /** @param {NodeView[]} nodes */
 function sidebar(nodes) {
-  const entry = (/** @type {(typeof PAGES)[0]} */ page) =>
+  const entry = (/** @type {ReturnType<typeof ownPages>[0]} */ page) =>
     html(
       "li",
       {},
@@ -76,7 +76,9 @@ function sidebar(nodes) {
   const own = nodes.find((it) => it.this_node);
   return [
     logo(nodes),
-    groupBy(PAGES, (page) => String(Math.floor(page.position / 10))).map((pages) => html("ul", {}, pages.map(entry))),
+    groupBy(ownPages(), (page) => String(Math.floor(page.position / 10))).map((pages) =>
+      html("ul", {}, pages.map(entry)),
+    ),
     footer(
       account,
       own && [html("p", { class: "clip" }, `Connected to ${own.name}`), own.health && `Version ${own.health.version}`],

@@ -22,6 +22,7 @@ function changeItem(parts, hasDetails) {
         `${verb} `,
         bold(href ? link(subject, href) : subject),
         index === 0 && first.is_undo && [" ", badge("neutral", "By undo")],
+        index === 0 && first.is_undone && [" ", badge("neutral", "Undone")],
         detail && small(capitalised(detail)),
       ),
     );
@@ -47,7 +48,7 @@ function changeItem(parts, hasDetails) {
     ),
     small(`${authorOf(first)} · `, time),
     isReversible(parts) &&
-      button("Undo", () => undoChange(first), { style: "small", icon: "undo", subject: changeTitle(parts) }),
+      button("Undo", () => undoChange(parts), { style: "small", icon: "undo", subject: changeTitle(parts) }),
   );
 }
 

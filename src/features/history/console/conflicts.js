@@ -43,7 +43,7 @@ const byline = (record) =>
   record?.edit ? ` · ${authorOf(record.edit)} on ${record.edit.node}, ${ago(record.written_ms)}` : "";
 
 /** @param {ZoneConflictsReport} zone */
-function zoneConflicts({ origin, shadowed, contested, others }) {
+export function zoneConflicts({ origin, shadowed, contested, others }) {
   const [url, resolved] = [`/v1/zones/${segment(origin)}`, `Resolved the conflict in ${displayName(origin)}`];
   /** @type {(title: string, records: string[], verb: RecordVerb, lines: string[]) => Child} */
   const option = (title, records, verb, lines) =>
@@ -53,7 +53,11 @@ function zoneConflicts({ origin, shadowed, contested, others }) {
       may.editRecords(origin) &&
         button(
           "Keep",
-          () => save(() => post(`${url}/records`, { verb, lines: lines.join("\n"), wait: "all" }), resolved),
+          () =>
+            save(
+              (accept_loss) => post(`${url}/records`, { verb, lines: lines.join("\n"), accept_loss, wait: "all" }),
+              resolved,
+            ),
           { subject: records.join(", ") },
         ),
     );

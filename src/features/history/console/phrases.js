@@ -21,7 +21,7 @@ import { may, roleTitle } from "./roles.js";
 /** @typedef {[verb: string, subject: string, detail?: string, href?: string]} Phrase */
 
 /** The zone that stands for the cluster's configuration. */
-const CATALOG = "catalog.grapevine.invalid.";
+export const CATALOG = "catalog.grapevine.invalid.";
 /** @type {Record<string, string>} */
 const NOUNS = {
   user: "user",
@@ -86,9 +86,15 @@ export const filterTitle = (name) =>
     tiktok: "TikTok",
   })[name] ?? capitalised(name).replaceAll("_", " ");
 
-/** @param {{ device?: string | null, group?: string | null }} scope */
-export const scopeText = ({ device, group }) =>
-  device ? `device ${shortNetwork(device)}` : group ? `group ${group}` : "all clients";
+/** @param {{ device?: string | null, group?: string | null, ungrouped?: boolean }} scope */
+export const scopeText = ({ device, group, ungrouped }) =>
+  device
+    ? `device ${shortNetwork(device)}`
+    : group
+      ? `group ${group}`
+      : ungrouped
+        ? "clients without a group"
+        : "all clients";
 
 /** @param {ZoneChange} change */
 export const isOfConfiguration = (change) => change.is_policy || change.origin === CATALOG;
@@ -138,7 +144,7 @@ function ofList(row) {
 }
 
 /** @param {ChangedRow} row @returns {Phrase | undefined} */
-function ofRow(row) {
+export function ofRow(row) {
   const { key, verb, after } = row;
   const [action, subject] = [`${capitalised(verb)} ${NOUNS[row.table]}`, key.split(" ").map(displayName).join(" ")];
   switch (row.table) {
@@ -182,7 +188,7 @@ function ofRow(row) {
 }
 
 /** @param {ChangedRule} rule @param {string | null} group @returns {Phrase} */
-const ofRule = ({ name, device, schedule, effect }, group) => [
+export const ofRule = ({ name, device, schedule, effect }, group) => [
   effect ? { blocked: "Blocked", allowed: "Allowed", replaced: "Rewrote" }[effect] : "Removed the rule for",
   name === "*" ? "all domains" : name,
   scopeText({ device, group }) + (schedule ? `, ${scheduleText(schedule)}` : ""),
@@ -208,6 +214,15 @@ function ofRecords({ origin, what, added, removed, changes, more_changes, is_dns
       href,
     ];
   }
+  const isCheck = records.every((it) => it.data.startsWith("CHECK "));
+  const maintained = records.flatMap((it) => /^CHECK "?maintenance=([^"]+)/.exec(it.data)?.[1] ?? []);
+  if (maintained.length === records.length && !(added && removed))
+    return [
+      `${added ? "Started" : "Ended"} the maintenance of`,
+      shortList(maintained),
+      `for ${displayName(owner)}`,
+      "#checks",
+    ];
   const [old, fresh] = ["-", "+"].map((sign) =>
     records
       .filter((it) => it.sign === sign)
@@ -215,8 +230,9 @@ function ofRecords({ origin, what, added, removed, changes, more_changes, is_dns
       .join(", "),
   );
   const detail = old === fresh ? "new TTL" : [old, fresh].filter(Boolean).join(" → ");
+  const verb = !removed ? "Added" : !added ? "Deleted" : "Changed";
   return [
-    !removed ? "Added" : !added ? "Deleted" : "Changed",
+    isCheck ? `${verb} the health check of` : verb,
     displayName(owner),
     detail,
     href + queryString({ text: plain(owner) }),
@@ -249,6 +265,13 @@ export function phrasesOf(parts) {
 /** @param {ZoneChange[]} parts */
 export const changeTitle = (parts) => phrasesOf(parts)[0]?.slice(0, 2).join(" ") ?? "Changed configuration";
 
+/** The first effects of a change, and the number of the others. @param {ZoneChange[]} parts */
+export const wholeTitle = (parts) =>
+  shortList(
+    phrasesOf(parts).map((it) => it.slice(0, 2).join(" ")),
+    3,
+  ) || changeTitle(parts);
+
 /** The parts of each change that has an effect. @param {ZoneChange[]} entries */
 export const groupChanges = (entries) =>
   groupBy(entries, (it) => it.id ?? `#${it.number}`).filter((parts) => phrasesOf(parts).length > 0);
@@ -276,6 +299,8 @@ export function isReversible(parts) {
       ),
   );
   return (
-    !isFinal && parts.some((it) => it.id && !it.list && isPermitted(it) && (isByUser(it) || it.what === "deleted"))
+    !isFinal &&
+    parts.every((it) => isPermitted(it) && !it.is_undone) &&
+    parts.some((it) => it.id && !it.list && (isByUser(it) || it.what === "deleted"))
   );
 }

@@ -3,12 +3,20 @@
 import { post } from "./api.js";
 import { disclosure, field, input } from "./controls.js";
 import { confirmAction, dialog } from "./dialog.js";
-import { groupBy, plural, shortList } from "./format.js";
-import { banner, code, nodeText, paragraph, preformatted, stacked } from "./layout.js";
+import { capitalised, displayName, groupBy, plural, relativeName, shortList } from "./format.js";
+import { badge, code, nodeText, paragraph, soft, stacked, table } from "./layout.js";
+import { authorised } from "./login.js";
+import { outcomeBanners } from "./outcome.js";
+import { CATALOG, ofRow, scopeText } from "./phrases.js";
 import { PAGE_ROWS } from "./resource.js";
 import { save } from "./save.js";
 
-/** @import { ImportReport, ImportedOption } from "./types" */
+/** @import { ChangedSet, Child, Edited, ImportReport, ImportedOption } from "./types" */
+
+/** @typedef {[kind: keyof typeof KINDS, subject: Child, detail: Child]} PreviewRow */
+
+/** The kinds of rows in their order: what the cluster or the clients lose comes first. */
+const KINDS = /** @type {const} */ ({ Replaced: "bad", Lost: "bad", Changed: "warn", Differs: "warn", New: "ok" });
 
 /** @param {File} file @returns {Promise<string>} */
 const base64 = (file) =>
@@ -19,40 +27,89 @@ const base64 = (file) =>
     reader.readAsDataURL(file);
   });
 
+/** @param {ImportedOption[]} list */
+const names = (list) => shortList([...new Set(list.map((it) => it.option))], 20);
+
+/** @param {Edited} zone @returns {PreviewRow[]} */
+function zoneRows({ origin, changes, created }) {
+  const isPolicy = /^(rpz|imported|[^.]+\.group)\.$/.test(origin);
+  const group = origin.endsWith(".group.") ? origin.split(".")[0] : null;
+  const subject = isPolicy ? `Rules for ${scopeText({ group })}` : `Zone ${displayName(origin)}`;
+  // A rule has a second record for its subdomains.
+  const ruleOf = (/** @type {string} */ record) => relativeName(record.split(" ")[0], origin).replace(/^\*\./, "");
+  const [removed, added] = ["-", "+"].map((sign) => {
+    const records = changes.filter((it) => it[0] === sign).map((it) => it.slice(2));
+    return isPolicy ? [...new Set(records.map(ruleOf))].filter((it) => it !== "@") : records;
+  });
+  /** @type {PreviewRow[]} */
+  const rows = removed.length ? [["Replaced", subject, shortList(removed)]] : [];
+  // The node lists only the first records of a new zone.
+  if (created || added.length)
+    rows.push(["New", subject, !created && plural(added.length, isPolicy ? "rule" : "record")]);
+  return rows;
+}
+
+/** @param {ChangedSet} change @returns {PreviewRow[]} */
+const changeRows = ({ rows = [], zones }) => [
+  ...rows.flatMap((row) => {
+    // That setting only makes the imported rules apply.
+    const phrase = row.key === "resolver.policies" ? undefined : ofRow(row);
+    const kind = { removed: "Replaced", changed: "Changed", added: "New" }[row.verb];
+    return phrase
+      ? [/** @type {PreviewRow} */ ([kind, phrase.slice(0, 2).join(" "), capitalised(phrase[2] ?? "")])]
+      : [];
+  }),
+  ...zones.filter((it) => it.origin !== CATALOG).flatMap(zoneRows),
+];
+
 /** @param {ImportReport} report */
 function preview({ change, options }) {
-  const names = (/** @type {ImportedOption[]} */ list) => shortList([...new Set(list.map((it) => it.option))], 20);
-  const effects = change.zones.flatMap((it) => it.message?.trim().split("\n") ?? []);
+  const reported = groupBy(options.reported, (it) => `${it.is_loss} ${it.reason}`).map(
+    (list) =>
+      /** @type {PreviewRow} */ ([
+        list[0].is_loss ? "Lost" : "Differs",
+        code(names(list)),
+        nodeText(list[0].reason ?? ""),
+      ]),
+  );
+  const rank = (/** @type {PreviewRow} */ row) => Object.keys(KINDS).indexOf(row[0]);
+  const all = [...changeRows(change), ...reported].sort((a, b) => rank(a) - rank(b));
+  // Only new things are left out of a long table.
+  const shown = all.filter(([kind], index) => index < PAGE_ROWS || kind !== "New");
+  const rows = shown.map(([kind, ...cells], index) => ({
+    key: String(index),
+    cells: [badge(KINDS[kind], kind), ...cells],
+  }));
   return stacked(
     paragraph(
       change.changed ? "The import is one change, which you can undo." : "The file has nothing that the cluster lacks.",
     ),
-    effects.length > 0 && disclosure("Resulting changes", preformatted(shortList(effects, PAGE_ROWS))),
+    rows.length > 0 && table([["Effect"], ["Subject"], ["Details"]], rows, null),
+    all.length > shown.length && soft(plural(all.length - shown.length, "more addition")),
+    outcomeBanners(change),
     Object.entries({ "to import": options.imported, "without effect": options.without_effect }).map(
       ([title, list]) => list.length > 0 && disclosure(`${plural(list.length, "option")} ${title}`, names(list)),
     ),
-    groupBy(options.reported, (it) => it.reason ?? "").map((list) =>
-      banner("warn", { text: [code(names(list)), paragraph(nodeText(list[0].reason ?? ""))] }),
-    ),
+  );
+}
+
+/** @param {File} file */
+export async function importFile(file) {
+  const request = { name: file.name, content: await base64(file) };
+  /** @type {ImportReport} */
+  const planned = await authorised(() => post("/v1/import", { ...request, dry_run: true, accept_loss: true }));
+  const hasLoss = planned.options.reported.some((it) => it.is_loss);
+  await confirmAction("Preview", preview(planned), "Import", hasLoss ? "danger" : "primary");
+  // The user has accepted the losses in the preview.
+  await save(
+    async (acceptsLoss) => (await post("/v1/import", { ...request, accept_loss: acceptsLoss || hasLoss })).change,
+    `Imported ${file.name}`,
   );
 }
 
 export function importResolver() {
   const chooser = input({ type: "file", required: true });
-  async function submit() {
-    const [file] = chooser.files ?? [];
-    const request = { name: file.name, content: await base64(file) };
-    await confirmAction(
-      "Preview",
-      preview(await post("/v1/import", { ...request, dry_run: true })),
-      "Import",
-      "primary",
-    );
-    await save(
-      async (accept_loss) => (await post("/v1/import", { ...request, accept_loss })).change,
-      `Imported ${file.name}`,
-    );
-  }
+  const submit = () => importFile(/** @type {FileList} */ (chooser.files)[0]);
   const help = "A Pi-hole backup, AdGuardHome.yaml, dnsmasq.conf, unbound.conf, or the settings of Technitium.";
   return dialog("Import from another product", field("File", chooser, help), { label: "Preview import", submit });
 }

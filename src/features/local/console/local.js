@@ -2,13 +2,13 @@
 
 import { commit, get } from "./api.js";
 import { button, field, form, iconButton, input, link, moreRows, searchBox, select, submitButton } from "./controls.js";
-import { dialog } from "./dialog.js";
+import { confirmAction, dialog } from "./dialog.js";
 import { focusOn } from "./dom.js";
-import { displayName, plain, shortList } from "./format.js";
+import { displayName, plain, shortList, withoutView } from "./format.js";
 import { addressType, domainOf, recordData, reverseName, ruleSubjects } from "./input.js";
 import { ACTIONS, badge, bold, card, code, heading, small, table, warningBanners } from "./layout.js";
 import { isOfConfiguration } from "./phrases.js";
-import { readRecord, recordFields, recordLine } from "./record_form.js";
+import { addRecord, readRecord, recordFields, recordLine } from "./record_form.js";
 import { PAGE_ROWS, Resource } from "./resource.js";
 import { lacksAccess, may } from "./roles.js";
 import { save } from "./save.js";
@@ -16,7 +16,7 @@ import { save } from "./save.js";
 /** @import { Values } from "./controls.js" */
 /** @import { TableRow } from "./layout.js" */
 /** @import { TypedRecord } from "./record_form.js" */
-/** @import { Page } from "./router.js" */
+/** @import { Page, Route } from "./router.js" */
 /** @import { DomainMode, LocalDomain, LocalRecord, LocalReport, LocalRequest, NameRefusal } from "./types" */
 
 /** @type {Record<NameRefusal, string>} */
@@ -51,6 +51,12 @@ async function store(record, replaced) {
   return change(outcome, ...(replaced ? [removal(replaced)] : []), {
     verb: "add",
     lines: recordLine({ ...record, name }),
+  }).catch(async (error) => {
+    if (error.code !== "in_zone") throw error;
+    const place = `${displayName(name)} is in the zone ${displayName(error.subject)}, so it cannot be a local name.`;
+    if (replaced) throw new Error(place);
+    await confirmAction("Name in a zone", place, "Add to the zone", "primary");
+    return addRecord(error.subject, { ...record, name: withoutView(`${plain(name)}.`) });
   });
 }
 
@@ -161,9 +167,9 @@ function devicesCard({ devices, device_domain }) {
   );
 }
 
-/** @returns {Page} */
-export function open() {
-  const wanted = { text: "", limit: PAGE_ROWS };
+/** @param {Route} route @returns {Page} */
+export function open({ params }) {
+  const wanted = { text: params.get("text") ?? "", limit: PAGE_ROWS };
   /** @type {Resource<LocalReport>} */
   const names = new Resource(() => get("/v1/local", wanted), { dependsOn: isOfConfiguration });
   const load = (/** @type {Partial<typeof wanted>} */ changes) => Object.assign(wanted, changes) && names.load();

@@ -1,20 +1,22 @@
-/** The details of a logged query: the rule that wins for its client now, and the actions that change that. */
+/** The details of a logged query: what decided it, the rule that wins for its client now, and the actions that change that. */
 
 import { commit, get, live } from "./api.js";
 import { loadBlocking } from "./catalog.js";
 import { button, link, toggle } from "./controls.js";
 import { html } from "./dom.js";
-import { capitalised, clockWithSeconds, moment, plain, scheduleText, segment } from "./format.js";
+import { capitalised, clockWithSeconds, moment, plain, scheduleText, segment, shortNetwork } from "./format.js";
 import { badge, bold, code, icon, inline, paragraph, preformatted, small, stacked } from "./layout.js";
 import { lookUpName, ruleSource, stepReason } from "./lookup.js";
-import { authorOf, scopeText } from "./phrases.js";
+import { authorOf, ofRule, scopeText } from "./phrases.js";
 import { may } from "./roles.js";
 import { save } from "./save.js";
 
-/** @import { BlockingReport, ExplainReport, NamesFor, QueryLine, SettingsReport, StepRule } from "./types" */
+/** @import { BlockingReport, ExplainReport, NamesFor, QueryLine, SettingsReport, StepRule, ZoneChange } from "./types" */
 
 /** @typedef {Awaited<ReturnType<typeof explainQuery>>} Explanation */
 
+/** The number of recent changes among which those of the query's rules are looked for. */
+const CHANGES_READ = 200;
 /** The levels of rules, in the order of their precedence. */
 const [DEVICE, GROUP, ALL_CLIENTS, LISTS] = [0, 1, 2, 3];
 
@@ -24,21 +26,32 @@ const levelOf = (rule) =>
 
 /** @param {QueryLine} query */
 export async function explainQuery(query) {
-  /** @type {[ExplainReport, BlockingReport, SettingsReport]} */
-  const [report, { groups }, { settings }] = await Promise.all([
+  /** @type {[ExplainReport, BlockingReport, SettingsReport, ZoneChange[]]} */
+  const [report, { groups }, { settings }, changes] = await Promise.all([
     get(`/v1/explain/${segment(query.name)}`, { type: query.rtype, client: query.client }),
     loadBlocking(),
     get("/v1/settings"),
+    get("/v1/changes", { limit: CHANGES_READ }),
   ]);
+  const since = changes.filter((it) => it.at_ms > query.at_ms);
   // Without the client's address, its own rules and those of its group are unknown.
   if (settings.some((it) => it.key === "queries.addresses" && it.json !== "whole")) {
-    return { ...report, query, step: undefined, isBlocked: query.from === "blocked", client: null, group: undefined };
+    return {
+      ...report,
+      query,
+      since,
+      step: undefined,
+      isBlocked: query.from === "blocked",
+      client: null,
+      group: undefined,
+    };
   }
   const step = report.steps.find((it) => it.rule && it.rule.effect !== "allowed") ?? report.steps.find((it) => it.rule);
   const isBlocked = Boolean(step?.rule && step.rule.effect !== "allowed");
   return {
     ...report,
     query,
+    since,
     step,
     isBlocked,
     client: query.device ?? query.client,
@@ -74,31 +87,69 @@ function precedence({ client, group, step, query }, rule) {
   );
 }
 
+/** What decided the answer, as the log has it. @param {QueryLine} query */
+function loggedCause({ cause, source }) {
+  const verb = "is_rewrite" in cause && cause.is_rewrite ? "Rewritten" : "Blocked";
+  switch (cause.kind) {
+    case "list":
+      return `${verb} by the list ${cause.list}`;
+    case "rule":
+      return `${verb} by ${cause.group ? `a rule for group ${cause.group}` : "a custom rule"}`;
+    case "policy_zone":
+      return `${verb} by the policy zone ${plain(cause.zone)}`;
+    case "refusal":
+      return "Refused";
+    default:
+      return cause.kind === "other" ? capitalised(source) : "Answered";
+  }
+}
+
+/** The later changes of the rules that cover the name, oldest first. @param {Explanation} explanation */
+function laterChanges({ query, since, client, group }) {
+  const groups = [null, group?.name, "group" in query.cause && query.cause.group];
+  const lines = since.toReversed().flatMap((change) =>
+    (groups.includes(change.group) ? (change.rules ?? []) : [])
+      .filter(({ name }) => name === "*" || `.${query.name}`.endsWith(`.${plain(name)}`))
+      .filter(({ device }) => !device || [client, query.client].includes(shortNetwork(device)))
+      .map((rule) => {
+        const [verb, subject, scope] = ofRule(rule, change.group);
+        return paragraph(
+          small(`Since then: ${verb} ${subject}, ${scope} · ${authorOf(change)}, ${moment(change.at_ms)}`),
+        );
+      }),
+  );
+  return lines.slice(0, 5);
+}
+
 /** @param {Explanation} explanation */
 function reason(explanation) {
   const { query, step, steps, answer, client } = explanation;
   const rule = step?.rule;
-  const logged = `${client ?? "The client"} got ${query.addresses.join(", ") || query.rcode} at ${clockWithSeconds(query.at_ms)}.`;
+  const logged = `${client ?? "The client"} got ${query.addresses.join(", ") || query.rcode}.`;
   const lookUp = button("Query all nodes", () => lookUpName(query), { style: "small" });
+  const then = [html("h3", {}, `${loggedCause(query)} at ${clockWithSeconds(query.at_ms)}`), paragraph(logged)];
   if (!client)
     return html(
       "section",
       {},
+      then,
       html("h3", {}, "Anonymous client"),
-      paragraph(logged, " The log lacks its address, so its rules are unknown."),
+      paragraph("The log lacks its address, so its present rules are unknown."),
       lookUp,
     );
   return html(
     "section",
     {},
+    then,
+    laterChanges(explanation),
     html(
       "h3",
       {},
       rule
-        ? `${rule.effect === "replaced" ? "Rewritten" : capitalised(rule.effect)} by ${ruleSource(rule)}`
-        : `Current answer: ${answer.error ?? answer.rcode}`,
+        ? `Now: ${rule.effect === "replaced" ? "rewritten" : rule.effect} by ${ruleSource(rule)}`
+        : `Now: ${answer.error ?? answer.rcode}`,
     ),
-    paragraph(logged, rule && " The first matching rule in this order wins."),
+    paragraph(rule ? "The first matching rule in this order wins." : "No rule applies."),
     stacked(
       rule
         ? precedence(explanation, rule)
@@ -133,7 +184,8 @@ function actions(explanation, choice) {
   // Within one level, a rule with a schedule wins, and then the more specific name. Any rule wins over a bedtime.
   const matched = plain(rule?.rule ?? "").replace(/^\*\./, "");
   const isWeaker = matched.endsWith(`.${name}`) || Boolean(rule?.schedule);
-  const isPaused = !isBlocked && live.state?.pauses.some((it) => !it.group || it.group === group?.name);
+  const isPaused =
+    !isBlocked && live.state?.pauses.some((it) => (it.group ? it.group === group?.name : !(it.ungrouped && group)));
   const wins = (/** @type {number} */ level) =>
     Boolean(client) && (!rule || matched === "*" || level < levelOf(rule) || (level === levelOf(rule) && !isWeaker));
   const scopes = [

@@ -13,7 +13,7 @@ import { PAGE_ROWS, Resource } from "./resource.js";
 import { may } from "./roles.js";
 import { rememberFilters } from "./router.js";
 import { save } from "./save.js";
-import { isLogged, rankings } from "./statistics.js";
+import { coverageNote, isLogged, rankings } from "./statistics.js";
 
 /** @import { Values } from "./controls.js" */
 /** @import { Attributes } from "./dom.js" */
@@ -173,7 +173,7 @@ class QueryTable {
         iconButton("right", `Details of ${query.name}`, onclick, { "aria-expanded": String(isOpen) }),
         timestamp(query.at_ms),
         [
-          html("code", { title: query.name, onclick }, query.name),
+          html("code", { title: query.name, onclick }, query.unicode_name ?? query.name),
           query.count > 1 && badge("neutral", `×${count(query.count)}`),
         ],
         query.rtype,
@@ -190,9 +190,7 @@ class QueryTable {
   /** @param {QueriesReport} report */
   render(report) {
     const gaps = report.nodes.filter((it) => it.problem || it.missing.length);
-    const notes = gaps
-      .slice(0, 3)
-      .map((it) => ` Queries of ${it.node} may be missing: ${it.problem ?? it.missing[0].reason}.`);
+    const notes = gaps.slice(0, 3).map((it) => ` ${coverageNote(it)}`);
     return [
       table(
         COLUMNS,
@@ -235,7 +233,7 @@ function filterFields(filters, change) {
     field(
       "Status",
       select(
-        { "": "All queries", blocked: "Blocked", errors: "Errors", slow: "Slow" },
+        { "": "All queries", answered: "Answered", blocked: "Blocked", errors: "Errors", slow: "Slow" },
         { value: filters.answers },
         (answers) => change({ answers }),
       ),

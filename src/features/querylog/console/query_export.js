@@ -4,6 +4,7 @@ import { get } from "./api.js";
 import { saveFile } from "./dom.js";
 import { plural } from "./format.js";
 import { notify } from "./save.js";
+import { coverageNote } from "./statistics.js";
 
 /** @import { QueriesReport, QueryLine } from "./types" */
 
@@ -16,32 +17,34 @@ const cell = (value) =>
     .replace(/^[=+\-@\t\r]/, "'$&")
     .replaceAll('"', '""')}"`;
 
-/** @param {QueryLine} it */
-const row = (it) =>
-  [
-    new Date(it.at_ms).toISOString(),
-    it.count,
-    it.device ?? it.client,
-    it.name,
-    it.rtype,
-    it.rcode,
-    it.source,
-    it.node,
-    it.addresses.join(" "),
-  ]
-    .map(cell)
-    .join(",");
+/** The columns of `grapevine query list --csv`. @type {Record<string, (query: QueryLine) => unknown>} */
+const COLUMNS = {
+  time: (it) => new Date(it.at_ms).toISOString(),
+  count: (it) => it.count,
+  client: (it) => it.client,
+  device: (it) => it.device,
+  name: (it) => it.name,
+  type: (it) => it.rtype,
+  answer: (it) => it.rcode,
+  from: (it) => it.from,
+  source: (it) => it.source,
+  microseconds: (it) => it.took_us,
+  node: (it) => it.node,
+  addresses: (it) => it.addresses.join(" "),
+};
+
+/** @param {unknown[]} values */
+const row = (values) => `${values.map(cell).join(",")}\r\n`;
 
 /** Exports all queries that match, not only those that are shown. @param {Record<string, unknown>} filter */
 export async function exportQueries(filter) {
-  const [parts, problems] = [["time,count,client,name,type,answer,source,node,addresses"], new Set()];
+  const [parts, problems] = [[row(Object.keys(COLUMNS))], new Set()];
   let total = 0;
   for (let until = filter.until; until !== null;) {
     /** @type {QueriesReport} */
     const page = await get("/v1/queries", { ...filter, until, limit: MAX_PAGE });
-    parts.push(page.queries.map((it) => `\r\n${row(it)}`).join(""));
-    for (const { node, problem } of page.nodes)
-      if (problem) problems.add(`Queries of ${node} may be missing: ${problem}`);
+    parts.push(page.queries.map((it) => row(Object.values(COLUMNS).map((valueOf) => valueOf(it)))).join(""));
+    for (const log of page.nodes) if (log.problem || log.missing.length) problems.add(coverageNote(log));
     total += page.queries.reduce((sum, it) => sum + it.count, 0);
     until = page.older;
     notify(`${until === null ? "Exported" : "Exporting"} ${plural(total, "query", "queries")}.`, [...problems]);

@@ -1,6 +1,6 @@
 /** The unsaved changes of settings, with the errors and warnings of their dry runs. They are saved as one change. */
 
-import { commit, get, post } from "./api.js";
+import { commit, get, live, post } from "./api.js";
 import { run } from "./controls.js";
 import { shortList } from "./format.js";
 import { domainOf, splitWords } from "./input.js";
@@ -28,6 +28,13 @@ const CHECK_DELAY_MS = 600;
 export const elementsOf = ({ json }) => (Array.isArray(json) ? json.map(String) : []);
 
 /**
+ * Whether the value is that of this node's flag or file. An edit must not copy it to the cluster.
+ * @param {SettingReport} setting
+ */
+export const isOfThisNode = ({ change, others }) =>
+  !change && others.some((it) => it.node === live.state?.node && !it.problem);
+
+/**
  * The elements in one field. A route has its servers after `=`, separated by commas.
  * @param {string} key
  * @param {string | null} text
@@ -47,7 +54,7 @@ function requestOf(setting, { value, replaced, added }) {
   // A stored default is not always the same as none: an explicit `dns.rrl.rate = 0` also turns off `dns.rrl.large-rate`.
   if (value !== undefined) return value.trim() === String(json) ? undefined : { key, value: [value.trim()] };
   if (replaced.size + added.length === 0) return undefined;
-  const before = elementsOf(setting);
+  const before = isOfThisNode(setting) ? [] : elementsOf(setting);
   const orphans = [...replaced].flatMap(([old, text]) => (before.includes(old) ? [] : typedElements(key, text)));
   const edited = before.flatMap((it) => (replaced.has(it) ? typedElements(key, replaced.get(it) ?? null) : it));
   const after = [...edited, ...orphans, ...added.flatMap((it) => typedElements(key, it))];

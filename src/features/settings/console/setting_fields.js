@@ -6,7 +6,7 @@ import { ago, count, groupBy, shortList } from "./format.js";
 import { badge, code, errorText, inline, nodeText, paragraph, small, soft } from "./layout.js";
 import { PROVIDERS, PROVIDER_OPTIONS } from "./providers.js";
 import { may } from "./roles.js";
-import { elementsOf } from "./setting_drafts.js";
+import { elementsOf, isOfThisNode } from "./setting_drafts.js";
 
 /** @import { SettingDrafts } from "./setting_drafts.js" */
 /** @import { Child, SettingReport } from "./types" */
@@ -74,17 +74,20 @@ function listFields(shape, setting, drafts) {
     key === "resolver.routes",
   ];
   const style = `entry ${isPair ? "pair" : status ? "" : "bare"}`;
+  const isFixed = isOfThisNode(setting);
   const saved = elements.map((element, index) => {
     const isRemoved = replaced.get(element) === null;
     const flip = () => drafts.edit(key, () => (isRemoved ? replaced.delete(element) : replaced.set(element, null)));
     return html(
       "div",
       { class: `${style} ${isRemoved ? "removed" : ""}`, "data-key": element },
-      elementFields(shape, replaced.get(element) ?? element, index + 1, isRemoved, (text) =>
+      elementFields(shape, replaced.get(element) ?? element, index + 1, isRemoved || isFixed, (text) =>
         drafts.edit(key, () => replaced.set(element, text)),
       ),
       (status || isPair) && html("span", {}, isRemoved ? badge("bad", "Removed") : status?.[1](element)),
-      may.administer() && iconButton(isRemoved ? "undo" : "trash", `${isRemoved ? "Keep" : "Remove"} ${element}`, flip),
+      may.administer() &&
+        !isFixed &&
+        iconButton(isRemoved ? "undo" : "trash", `${isRemoved ? "Keep" : "Remove"} ${element}`, flip),
     );
   });
   const fresh = added.map((text, index) =>

@@ -5,7 +5,7 @@ import { get, live, post, send } from "./api.js";
 import { button, field, form, input, submitButton } from "./controls.js";
 import { html, saveFile } from "./dom.js";
 import { plural, segment } from "./format.js";
-import { importResolver } from "./import.js";
+import { importFile, importResolver } from "./import.js";
 import { ruleSubjects } from "./input.js";
 import { bold, card, code, empty, footer, inline, paragraph, small, soft, stateBadge, table } from "./layout.js";
 import { isOfConfiguration } from "./phrases.js";
@@ -21,7 +21,7 @@ import { isLogged } from "./statistics.js";
 /** @import { Child, FiguresReport, FlushReport, ResolverReport, SettingsReport, Status } from "./types" */
 /** @import { UpstreamReport } from "./types" */
 
-/** @typedef {{ forms?: SettingForm[], render?: () => Child }} SettingsTab */
+/** @typedef {{ forms?: SettingForm[], render?: () => Child, drop?: (files: File[]) => unknown }} SettingsTab */
 
 const POLL_MS = 3000;
 /** The most networks whose queries are counted. Each count reads the query log. */
@@ -218,7 +218,7 @@ function backupTab() {
             ),
           ],
     );
-  return { render };
+  return { render, drop: ([file]) => importFile(file) };
 }
 
 /** @type {SettingForm[]} */
@@ -259,7 +259,7 @@ export const SETTING_TABS = {
   resolver: ["Resolver", resolverTab],
   cache: ["Cache", cacheTab],
   authoritative: ["Authoritative", () => ({ forms: AUTHORITATIVE })],
-  access: ["Updates and transfers", () => ({ render: accessCards(), forms: TRANSFERS })],
+  access: ["Updates and transfers", () => ({ render: may.administer() ? accessCards() : undefined, forms: TRANSFERS })],
   queries: ["Query log", () => ({ forms: QUERY_LOG })],
   encryption: ["Encryption", encryptionTab],
   backup: ["Backup", backupTab],

@@ -5,6 +5,7 @@ import { html } from "./dom.js";
 import { capitalised } from "./format.js";
 import { banner, heading, nodeText, paragraph } from "./layout.js";
 import { SETTING_TITLES } from "./phrases.js";
+import { may } from "./roles.js";
 import { SettingDrafts } from "./setting_drafts.js";
 import { settingForm } from "./setting_fields.js";
 import { SETTING_TABS } from "./setting_tabs.js";
@@ -34,10 +35,10 @@ function settingsBar(drafts) {
 }
 
 /** @param {Route} route @returns {Page} */
-export function open({ path }) {
+export function open({ path, params }) {
   const name = Object.hasOwn(SETTING_TABS, path) ? path : "resolver";
   const [tab, drafts] = [SETTING_TABS[name][1](), new SettingDrafts()];
-  let filter = "";
+  let filter = params.get("text") ?? "";
 
   /** @param {SettingReport[]} settings */
   function forms(settings) {
@@ -61,9 +62,11 @@ export function open({ path }) {
     html(
       "nav",
       { class: "tabs", "aria-label": "Settings" },
-      Object.entries(SETTING_TABS).map(([key, [title]]) =>
-        html("a", { href: `#settings/${key}`, "aria-current": key === name && "page" }, title),
-      ),
+      Object.entries(SETTING_TABS)
+        .filter(([key]) => key !== "backup" || may.administer())
+        .map(([key, [title]]) =>
+          html("a", { href: `#settings/${key}`, "aria-current": key === name && "page" }, title),
+        ),
     ),
     drafts.report.show(({ settings }) => [
       tab.render?.(),
@@ -71,5 +74,5 @@ export function open({ path }) {
     ]),
     settingsBar(drafts),
   ];
-  return { render, hasDrafts: () => drafts.requests().length > 0 };
+  return { render, drop: tab.drop, hasDrafts: () => drafts.requests().length > 0 };
 }

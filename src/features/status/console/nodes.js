@@ -3,7 +3,7 @@
 import { live, post } from "./api.js";
 import { copyable, rowButton } from "./controls.js";
 import { confirmAction, dialog } from "./dialog.js";
-import { count, duration, groupBy, hostOf, plural, segment } from "./format.js";
+import { count, duration, groupBy, plural, segment } from "./format.js";
 import { paragraph } from "./layout.js";
 import { authorised } from "./login.js";
 import { save } from "./save.js";
@@ -24,6 +24,8 @@ const STATES = {
 /** Measurements that are closer than this give no useful rate. */
 const MIN_INTERVAL_MS = 900;
 const INVITATION_S = 600;
+/** The port that `grapevine join` assumes. */
+const GOSSIP_PORT = 7946;
 
 /** The last measurement of each node. @type {Map<string, { at: number, queries: number, rate?: number }>} */
 const measurements = new Map();
@@ -112,19 +114,38 @@ export const removeNodeButton = (node) =>
     await save(() => post(`/v1/members/${segment(node)}/forget`), `Removed the node ${node}`);
   });
 
+/**
+ * The response is lost if the console is open at a virtual IP that the node gives up. The next node's state confirms the drain then.
+ * @param {string} node
+ */
+async function drain(node) {
+  const listening = new AbortController();
+  const isConfirmed = () => live.state?.node !== node && live.state?.drained.includes(node);
+  const confirmed = new Promise((resolve) =>
+    addEventListener("redraw", () => isConfirmed() && resolve(null), { signal: listening.signal }),
+  );
+  const request = post(`/v1/members/${segment(node)}/drain`, true);
+  try {
+    return await (live.state?.node === node ? Promise.race([request, confirmed]) : request);
+  } finally {
+    listening.abort();
+  }
+}
+
 /** @param {string} node @param {boolean} isDrained */
 export const drainButton = (node, isDrained) =>
   rowButton(isDrained ? "End drain" : "Drain", node, () =>
-    save(
-      () => post(`/v1/members/${segment(node)}/drain`, !isDrained),
-      `${isDrained ? "Ended the drain of" : "Drained"} ${node}`,
-    ),
+    isDrained
+      ? save(() => post(`/v1/members/${segment(node)}/drain`, false), `Ended the drain of ${node}`)
+      : save(() => drain(node), `Drained ${node}`),
   );
 
 /** Shows the command with which another machine joins. */
 export async function inviteNode() {
   const invitation = await authorised(() => post("/v1/invite", INVITATION_S));
-  const host = hostOf(live.state?.members.find((it) => it.this_node)?.gossip ?? location.host);
+  const gossip = live.state?.members.find((it) => it.this_node)?.gossip ?? location.hostname;
+  // Shells expand the brackets of an IPv6 address.
+  const host = gossip.startsWith("[") ? `'${gossip}'` : gossip.replace(`:${GOSSIP_PORT}`, "");
   await dialog("New node", [
     paragraph(`Install Grapevine on the new machine, and run this there within ${INVITATION_S / 60} minutes:`),
     copyable(`grapevine join ${host} --token ${invitation}`),

@@ -288,7 +288,7 @@ export function problemBanner([worst, ...others], change) {
   const undo =
     change &&
     isReversible(change) &&
-    button("Undo last change", () => undoChange(change[0]), { style: "primary", icon: "undo" });
+    button("Undo last change", () => undoChange(change), { style: "primary", icon: "undo" });
   return banner(worst.tone, {
     ...worst,
     actions: [worst.action, undo],

@@ -171,12 +171,13 @@ function chart({ name, parts, nodes }) {
     );
   });
   const since = Math.min(...nodes.flatMap((it) => it.since_ms ?? []));
-  const missing = nodes.filter((it) => it.problem || it.missing.length).map((it) => it.node);
+  const missing = nodes.filter((it) => it.problem || it.missing.length);
   const notes = [
     since > parts[0].from_ms &&
       !parts.some((it) => it.queries && it.from_ms + interval <= since) &&
       `The statistics begin at ${moment(since)}. `,
-    missing.length > 0 && `Queries of ${shortList(missing)} are missing.`,
+    ...missing.slice(0, 3).map((it) => `${coverageNote(it)} `),
+    missing.length > 3 && `Also incomplete: ${shortList(missing.slice(3).map((it) => it.node))}.`,
   ];
   const aside = legend(
     ["answered", "blocked", "failed"].map((style) => [
@@ -231,6 +232,10 @@ export function rankings({ names, blocked_names, clients }, last, limit) {
     ranking("Top clients", devices, "client"),
   );
 }
+
+/** Why the queries of a node are incomplete or have wrong times. @param {KeptOnNode} log */
+export const coverageNote = ({ node, problem, missing }) =>
+  problem ? `Query log of ${node}: ${problem}.` : `Queries of ${node} are missing: ${missing[0].reason}.`;
 
 /** @param {{ nodes: KeptOnNode[] }} report */
 export const isLogged = ({ nodes }) => nodes.some((it) => it.since_ms !== null);

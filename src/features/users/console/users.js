@@ -4,7 +4,7 @@ import { get, live, post } from "./api.js";
 import { addButton, button, copyable, field, iconButton, input, link, select } from "./controls.js";
 import { confirmAction, dialog } from "./dialog.js";
 import { ago, capitalised } from "./format.js";
-import { slug, splitWords } from "./input.js";
+import { domainOf, slug, splitWords } from "./input.js";
 import { ACTIONS, bold, card, heading, nodeText, paragraph, small, soft, table } from "./layout.js";
 import { isOfConfiguration } from "./phrases.js";
 import { Resource } from "./resource.js";
@@ -53,7 +53,7 @@ function scopeFields(roles, present) {
 
 /** @param {Values} values */
 function readScope({ role, zones = "" }) {
-  const limit = splitWords(zones).join(",") || (role === "records" ? "all" : "");
+  const limit = splitWords(zones).map(domainOf).join(",") || (role === "records" ? "all" : "");
   return limit ? role.replace(/^[a-z]+/, (kind) => `${kind}:${limit}`) : role;
 }
 

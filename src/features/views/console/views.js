@@ -5,15 +5,16 @@ import { addButton, field, iconButton, input, link, rowButton } from "./controls
 import { confirmAction, dialog } from "./dialog.js";
 import { html } from "./dom.js";
 import { plain, plural, segment, shortList, withoutView } from "./format.js";
-import { domainOf, slug, splitWords } from "./input.js";
+import { domainOf, ownerName, slug, splitWords } from "./input.js";
 import { ACTIONS, bold, card, code, heading, soft, table, warningBanners } from "./layout.js";
-import { addRecord, recordFields } from "./record_form.js";
+import { addRecord, readRecord, recordFields, recordLine } from "./record_form.js";
 import { Resource } from "./resource.js";
 import { may } from "./roles.js";
 import { save } from "./save.js";
 
 /** @import { Values } from "./controls.js" */
 /** @import { TableRow } from "./layout.js" */
+/** @import { TypedRecord } from "./record_form.js" */
 /** @import { Page } from "./router.js" */
 /** @import { ViewReport, ViewsReport, ZonesPage } from "./types" */
 
@@ -51,6 +52,26 @@ function editView(view) {
   );
 }
 
+/** Without a zone, it offers a local name of the view. @param {string} view @param {string} zone @param {TypedRecord} record */
+async function storeViewRecord(view, zone, record) {
+  const overlay = `${zone}@${view}.`;
+  const pages = await Promise.all([zone, overlay].map((origin) => get("/v1/find/zones", { origin, order: "name" })));
+  if (pages.some((it) => it.found)) return addRecord(overlay, record);
+  const owner = ownerName(record.name, zone);
+  const name = owner === "@" ? zone : owner.endsWith(".") ? owner : `${owner}.${zone}`;
+  await confirmAction(
+    "No such zone",
+    `The cluster has no zone ${plain(zone)}. A local name needs none: the resolver answers it for the clients of the view.`,
+    "Add as local name",
+    "primary",
+  );
+  const lines = recordLine({ ...record, name: `${name}@${view}.` });
+  return save(
+    () => commit({ local: { verb: "add", lines } }),
+    `Added the local name ${plain(name)} to the view ${view}`,
+  );
+}
+
 /** @param {string} view */
 async function addViewRecord(view) {
   const { zones } = /** @type {ZonesPage} */ (await get("/v1/find/zones", { without_policies: true }));
@@ -66,7 +87,7 @@ async function addViewRecord(view) {
   ];
   await dialog(`New record in view ${view}`, content, {
     label: "Add record",
-    submit: (values) => addRecord(`${plain(domainOf(values.zone)).toLowerCase()}.@${view}.`, values),
+    submit: (values) => storeViewRecord(view, `${plain(domainOf(values.zone)).toLowerCase()}.`, readRecord(values)),
   });
 }
 

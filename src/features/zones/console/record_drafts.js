@@ -80,38 +80,35 @@ export class RecordDrafts {
     }
   }
 
-  /**
-   * The only record of an RRset is replaced with `set`, so that a concurrent edit on another node is a listed conflict.
-   * @param {RecordDraft} draft
-   */
-  async #addition({ row, typed, rivals }) {
+  /** @param {RecordDraft} draft */
+  async #addition({ row, typed }) {
     const name = ownerName(row.rtype === "PTR" ? reverseName(typed.name.trim()) : typed.name.trim(), this.origin);
     const target = { ...row, name: name === "@" ? this.origin : `${name}.${this.origin === "." ? "" : this.origin}` };
     const present = await this.#rrset(target);
-    const isOnly = target.name === row.name && (rivals?.length ?? 1) === 1 && present.length === 1;
     // An RRset has one TTL, which stays unless a draft changes it.
     const retimed = this.changed().find(
       (it) => (it.row === row || isSameRrset(it.row, target)) && it.typed.ttl !== String(it.row.ttl),
     );
     const ttl = retimed?.typed.ttl.trim() ?? String((present[0] ?? row).ttl);
     const data = typed.data === row.data ? row.data : recordData(row.rtype, typed.data.trim());
-    return `${isOnly ? "set" : "add"} ${recordLine({ name, ttl, type: row.rtype, data })}`;
+    return `${row.rtype === "SOA" ? "set" : "add"} ${recordLine({ name, ttl, type: row.rtype, data })}`;
   }
 
   /** @param {RecordDraft[]} drafts @param {boolean} isDryRun @returns {Promise<Edited>} */
-  async #send(drafts, isDryRun) {
+  async #send(drafts, isDryRun, accept_loss = true) {
     const seen = drafts
       .flatMap((it) => it.rivals ?? it.row)
       .filter((it) => it.rtype !== "SOA")
       .map(recordKey);
     const additions = await Promise.all(drafts.filter((it) => !it.isDeleted).map((it) => this.#addition(it)));
-    // Each `set` precedes the additions to its RRset.
-    const lines = [...seen.map((it) => `remove ${it}`), ...additions.sort().reverse()].join("\n");
+    // The node lists a concurrent replacement of a `seen` record as a conflict.
+    const lines = [...seen.map((it) => `remove ${it}`), ...additions].join("\n");
     return post(this.url, {
       lines,
       seen: seen.join("\n"),
       source: "record",
       dry_run: isDryRun,
+      accept_loss,
       wait: isDryRun ? "local" : "all",
     });
   }
@@ -136,8 +133,8 @@ export class RecordDrafts {
 
   /** Saves drafts. One with a conflict replaces its rivals. Errors go to the drafts that cause them. */
   async store(drafts = this.changed()) {
-    const request = async () => {
-      const result = await this.#send(drafts, false);
+    const request = async (/** @type {boolean} */ acceptsLoss) => {
+      const result = await this.#send(drafts, false, acceptsLoss);
       drafts.forEach(this.discard);
       return result;
     };

@@ -67,6 +67,9 @@ export function readRecord(values) {
     const record = parseLine(name);
     return { ...record, ttl: record.ttl || ttl };
   }
+  // Providers show the numbers and the target of a record as one value.
+  const target = values[DATA_FIELDS[type].at(-1)?.label ?? ""];
+  if (["MX", "SRV"].includes(type) && /^\d+\s/.test(target)) return { name, ttl, type, data: recordData(type, target) };
   const parts = DATA_FIELDS[type].map(({ label, value, convert = String }) => {
     if (!values[label] && value !== "") throw new Error(`Fill in the field “${label}”.`);
     return convert(values[label]);
@@ -107,14 +110,13 @@ export function recordFields(placeholder, types = Object.keys(DATA_FIELDS)) {
   ];
 }
 
-/** @param {string} zone @param {Values} values */
-export function addRecord(zone, values) {
-  const record = readRecord(values);
+/** @param {string} zone @param {TypedRecord} record */
+export function addRecord(zone, record) {
   const lines = recordLine({
     ...record,
     name: ownerName(record.type === "PTR" ? reverseName(record.name) : record.name, zone),
   });
-  const request = () =>
-    post(`/v1/zones/${segment(zone)}/records`, { verb: "add", lines, source: "record", wait: "all" });
+  const request = (/** @type {boolean} */ accept_loss) =>
+    post(`/v1/zones/${segment(zone)}/records`, { verb: "add", lines, accept_loss, source: "record", wait: "all" });
   return save(request, `Added “${lines.length > 80 ? `${lines.slice(0, 80)}…` : lines}” to ${displayName(zone)}`);
 }

@@ -19,7 +19,7 @@ import { ago, count, relativeName } from "./format.js";
 import { badge, bold, card, errorText, icon, inline, paragraph, soft, table, versionCard } from "./layout.js";
 import { authorOf } from "./phrases.js";
 import { MAX_RECORD_PAGE, RecordDrafts, isSameRrset, recordKey } from "./record_drafts.js";
-import { addRecord, recordFields } from "./record_form.js";
+import { addRecord, readRecord, recordFields } from "./record_form.js";
 import { PAGE_ROWS, Resource } from "./resource.js";
 
 /** @import { Values } from "./controls.js" */
@@ -252,7 +252,7 @@ export class RecordTable {
         isEditable &&
           form(
             { class: "add", "aria-label": "Add record" },
-            (values) => addRecord(this.origin, values),
+            (values) => addRecord(this.origin, readRecord(values)),
             this.#fields(),
             submitButton("Add record"),
           ),

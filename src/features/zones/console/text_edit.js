@@ -4,8 +4,9 @@ import { get, post } from "./api.js";
 import { field, textarea } from "./controls.js";
 import { confirmAction, dialog } from "./dialog.js";
 import { count, displayName, plural, segment } from "./format.js";
-import { diff, paragraph, soft, stacked, warningBanners } from "./layout.js";
+import { diff, paragraph, soft, stacked } from "./layout.js";
 import { authorised } from "./login.js";
+import { outcomeBanners } from "./outcome.js";
 import { save } from "./save.js";
 
 /** @import { Values } from "./controls.js" */
@@ -15,7 +16,8 @@ import { save } from "./save.js";
 const MAX_RECORDS = 100000;
 
 /** The result of a dry run. @param {Edited} planned */
-export function editPreview({ changes, changed, warnings, created }) {
+export function editPreview(planned) {
+  const { changes, changed, created } = planned;
   const [added, removed] = ["+", "-"].map((sign) => changes.filter((line) => line[0] === sign).length);
   const summary = created
     ? "The zone is new."
@@ -26,7 +28,7 @@ export function editPreview({ changes, changed, warnings, created }) {
   return stacked(
     paragraph(summary),
     created && changes.length > 40 ? [diff(changes.slice(0, 40)), soft("More records follow.")] : diff(changes),
-    warningBanners(warnings),
+    outcomeBanners(planned),
   );
 }
 
@@ -42,7 +44,10 @@ export async function editText(origin, records) {
   async function submit({ content }) {
     const planned = await authorised(() => post(`${url}/text`, { base, content, dry_run: true }));
     await confirmAction("Preview", editPreview(planned), "Save changes", "primary");
-    await save(() => post(`${url}/text`, { base, content, wait: "all" }), `Saved ${displayName(origin)}`);
+    await save(
+      (accept_loss) => post(`${url}/text`, { base, content, accept_loss, wait: "all" }),
+      `Saved ${displayName(origin)}`,
+    );
   }
   await dialog(displayName(origin), field("Zone file", textarea("content", base, { rows: 18 })), {
     label: "Preview changes",

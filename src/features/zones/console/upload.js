@@ -1,7 +1,7 @@
 /** Imports zone files, each after a preview of its changes. */
 
 import { get, post } from "./api.js";
-import { Cancelled, field, input, run } from "./controls.js";
+import { Cancelled, field, input, run, textarea } from "./controls.js";
 import { closeDialogs, dialog } from "./dialog.js";
 import { redraw } from "./dom.js";
 import { displayName, segment, shortList } from "./format.js";
@@ -10,7 +10,11 @@ import { authorised } from "./login.js";
 import { save } from "./save.js";
 import { editPreview } from "./text_edit.js";
 
+/** @import { Values } from "./controls.js" */
 /** @import { DeclareRequest, Edited } from "./types" */
+
+/** The name of a text that is not from a file. It proposes no zone. */
+const PASTED = "pasted text";
 
 /**
  * The zone that a file is about: the owner of its SOA record, or else the file's own name.
@@ -36,7 +40,7 @@ export function originOf(name, content) {
     ofView ??
     (view && stated && `${stated}@${view}`) ??
     stated ??
-    name.replace(/^db\./, "").replace(/\.(zone|db|txt|hosts?)$/i, "")
+    (name === PASTED ? "" : name).replace(/^db\./, "").replace(/\.(zone|db|txt|hosts?)$/i, "")
   );
 }
 
@@ -98,7 +102,16 @@ export function chooseZoneFiles(origin) {
     closeDialogs();
     run(() => importZones([...(chooser.files ?? [])], origin));
   };
-  return dialog("Zone import", field("Zone files", chooser, "You see the changes before they are saved."));
+  /** @param {Values} values */
+  function submit({ content }) {
+    closeDialogs();
+    run(() => importZones([new File([`${content}\n`], PASTED)], origin));
+  }
+  const fields = [
+    field("Zone files", chooser, "You see the changes before they are saved."),
+    field("Or paste a zone", textarea("content", "", { rows: 8, required: true })),
+  ];
+  return dialog("Zone import", fields, { label: "Preview import", submit });
 }
 
 /**
@@ -124,7 +137,9 @@ async function importZone(source, content, first, notes) {
   /** @param {string} zone */
   async function loadPreview(zone) {
     const own = (preview = /** @type {typeof preview} */ ({ zone }));
+    if (!zone) own.error = "The text does not name its zone. Enter the zone above.";
     redraw();
+    if (!zone) return;
     const isNew = await get(`/v1/zones/${segment(zone)}`).then(
       () => false,
       () => true,

@@ -1,7 +1,7 @@
 /** The page of one zone. */
 
 import { get, live, post, queryString } from "./api.js";
-import { heldFileBanner } from "./conflicts.js";
+import { heldFileBanner, zoneConflicts } from "./conflicts.js";
 import { button, link } from "./controls.js";
 import { confirmAction } from "./dialog.js";
 import { focusOn, html, saveFile } from "./dom.js";
@@ -17,7 +17,7 @@ import { editText } from "./text_edit.js";
 import { chooseZoneFiles } from "./upload.js";
 
 /** @import { Page } from "./router.js" */
-/** @import { MirrorReport, PageState, SignedZone, ZoneRow, ZonesPage } from "./types" */
+/** @import { ConflictsReport, MirrorReport, PageState, SignedZone, ZoneRow, ZonesPage } from "./types" */
 
 /** Transfers, replication and key rollovers are not in the zone's history, so the page polls. */
 const POLL_MS = 3000;
@@ -35,7 +35,10 @@ async function loadZone(origin) {
   const [base, signing] = [withoutView(origin), signed.find((it) => it.zone === origin)];
   const usesBaseKeys =
     base !== origin && !signing && (await get("/v1/find/zones", { origin: base, order: "name" })).found > 0;
-  return { zone, mirror: mirrors.find((it) => it.origin === origin), signing, usesBaseKeys, rules };
+  const hasConflicts = zone && zone.conflicts + zone.shadowed + zone.contested > 0;
+  const report = /** @type {ConflictsReport | null} */ (hasConflicts ? await get("/v1/conflicts") : null);
+  const conflicts = report?.zones.find((it) => it.origin === origin);
+  return { zone, mirror: mirrors.find((it) => it.origin === origin), signing, usesBaseKeys, rules, conflicts };
 }
 
 /** @param {ZoneRow} zone */
@@ -88,7 +91,7 @@ export function openZone(path, params) {
   ];
   /** @param {PageState} state */
   function render(state) {
-    const { zone, mirror, signing, usesBaseKeys, rules = [] } = facts.value ?? {};
+    const { zone, mirror, signing, usesBaseKeys, rules = [], conflicts } = facts.value ?? {};
     const isPrimary = Boolean(zone && !zone.mirrored && !zone.signed);
     const sync = zone && (zone.same_on >= zone.live ? "in sync" : `in sync on ${zone.same_on} of ${zone.live} nodes`);
     const title = heading(
@@ -104,6 +107,7 @@ export function openZone(path, params) {
     return [
       title,
       state.held.filter((it) => it.origin === origin).map(heldFileBanner),
+      conflicts && zoneConflicts(conflicts),
       mirror &&
         (mirror.problem || !zone) &&
         banner("warn", {
