@@ -92,6 +92,47 @@ pub enum LeftOutReason {
     RuleType(String),
 }
 
+impl LeftOut {
+    /// Whether clients lose records or a right without it, or gain one.
+    pub fn is_loss(&self) -> bool {
+        use LeftOutReason::*;
+        match &self.reason {
+            Unsupported => PROTECTIVE.contains(&self.what.as_str()) || self.is_database(),
+            Setting { key, .. } => *key == POLICIES,
+            ControlKey | AlsoNotify(_) | OtherClass | OtherView(_) | Denial | OutsideZone { .. } => false,
+            SeveralKeys | InvalidName(_) | SecondaryInView | InheritedZone | RuleInView | OutsideView | SharedZone => {
+                true
+            }
+            MissingInclude(_)
+            | InvalidRule(_)
+            | Clients { .. }
+            | LocalPolicy
+            | AfterDenial
+            | WiderGrant
+            | KeyWildcard => true,
+            RuleType(_) => true,
+        }
+    }
+
+    /// Whether the statement makes BIND read zones from a database.
+    pub fn is_database(&self) -> bool {
+        ["dyndb", "dlz", "database"].contains(&self.what.as_str())
+    }
+}
+
+/// Statements without a counterpart that restrict clients, or give them records or a right.
+const PROTECTIVE: &[&str] = &[
+    "allow-update-forwarding",
+    "blackhole",
+    "catalog-zones",
+    "deny-answer-addresses",
+    "deny-answer-aliases",
+    "max-records",
+    "tkey-gssapi-credential",
+    "tkey-gssapi-keytab",
+];
+const POLICIES: &str = "resolver.policies";
+
 impl fmt::Display for LeftOut {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.place, self.what)?;
@@ -128,12 +169,26 @@ impl LeftOuts {
     /// Adds a statement, unless it is imported elsewhere or needs no counterpart.
     pub(super) fn add_statement(&mut self, statement: &Statement, zone: Option<&Name>) {
         let name = statement.name();
-        let is_default = name == "recursion" && matches!(statement.word(1), Some("no" | "false" | "0"));
-        if let Some((key, values)) = setting(statement) {
-            self.add(&statement.place, name, zone, LeftOutReason::Setting { key, values });
-        } else if !HANDLED.contains(&name) && !is_default {
-            self.add(&statement.place, name, zone, LeftOutReason::Unsupported);
+        // In a zone with its own data, they apply only to delegated subdomains. An empty list turns forwarding off there.
+        let is_void = zone.is_some() && matches!(name, "forward" | "forwarders") && statement.block().is_empty();
+        let is_default =
+            name == "dnssec-validation" && matches!(statement.word(1), Some("auto" | "yes" | "true" | "1"));
+        if HANDLED.contains(&name) || is_void || is_default {
+            return;
         }
+        match setting(statement).filter(|_| zone.is_none() || name != "forwarders") {
+            Some((key, values)) => self.add(&statement.place, name, zone, LeftOutReason::Setting { key, values }),
+            None if is_off(statement) => {}
+            None => self.add(&statement.place, name, zone, LeftOutReason::Unsupported),
+        }
+    }
+}
+
+/// Whether a statement turns a function off, or applies it to no client.
+fn is_off(statement: &Statement) -> bool {
+    match statement.has_block() {
+        true => matches!(statement.block(), [only] if only.name() == "none"),
+        false => matches!(statement.word(1), Some("no" | "false" | "none" | "off" | "0")),
     }
 }
 
@@ -146,10 +201,13 @@ const HANDLED: &[&str] = &[
     "allow-transfer",
     "allow-update",
     "also-notify",
+    "auto-dnssec",
     "controls",
     "directory",
+    "dnssec-policy",
     "file",
     "in-view",
+    "inline-signing",
     "journal",
     "key",
     "key-directory",
@@ -205,7 +263,7 @@ fn setting(statement: &Statement) -> Option<(&'static str, Vec<String>)> {
         }
         "response-policy" => {
             let zones = statement.block().iter().filter_map(|zone| zone.word(1));
-            ("resolver.policies", zones.map(str::to_owned).collect())
+            (POLICIES, zones.map(str::to_owned).collect())
         }
         "edns-udp-size" | "max-udp-size" => {
             ("dns.max-udp-payload", statement.word(1).map(str::to_owned).into_iter().collect())

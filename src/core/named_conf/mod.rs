@@ -3,6 +3,7 @@
 //! This module is pure: the caller reads the files. [`parse`] returns statements, [`BindServer::read`] finds the zones, keys
 //! and permissions in them, and lists every statement that has no counterpart here, with the reason.
 
+mod binary;
 mod clients;
 mod key;
 mod left_out;
@@ -10,6 +11,7 @@ mod match_clients;
 mod query_clients;
 mod rules;
 mod server;
+mod storage;
 mod syntax;
 #[cfg(test)]
 mod tests;
@@ -17,10 +19,12 @@ mod view_reach;
 mod views;
 mod zones;
 
+pub use binary::{BinaryError, apply_journal, read_raw};
 pub use key::{KeyFile, read_keys};
 pub use left_out::{LeftOut, LeftOutReason};
 pub use query_clients::QueryClients;
 pub use server::{BindServer, Choice};
+pub use storage::ZoneStorage;
 pub use syntax::{Load, Place, Statement, SyntaxError, expand, parse};
 pub use views::{read_all_views, read_one_view};
 pub use zones::{BindZone, NoContent, ZoneSource};

@@ -6,6 +6,7 @@ use super::left_out::{LeftOut, LeftOutReason, LeftOuts};
 use super::match_clients::MatchClients;
 use super::query_clients::QueryClients;
 use super::rules::rules;
+use super::storage::ZoneStorage;
 use super::syntax::{Statement, inherited, last, value};
 use super::zones::{BindZone, Remote, Remotes, ZoneSource, source};
 use crate::access::AccessRule;
@@ -108,7 +109,13 @@ impl BindServer {
                     (restricts("allow-query", &clients), QueryClients::of(inherited(&settings, "allow-query"), &acls))
                 }
             };
-            zones.push(BindZone { origin, source, is_restricted, clients });
+            zones.push(BindZone {
+                origin,
+                source,
+                storage: ZoneStorage::of(&settings, statements),
+                is_restricted,
+                clients,
+            });
         }
         let unnamed = statements.iter().filter(|statement| !matches!(statement.name(), "server" | "include"));
         unnamed.chain(options).chain(of_view).for_each(|statement| left_out.add_statement(statement, None));

@@ -75,7 +75,7 @@ fn zones_are_found_with_their_files_and_primaries() {
         zone \"corp.example\" IN { type master; file \"corp.db\"; };
         zone \"old.example\" { type slave; masters port 5353 { 192.0.2.1; 192.0.2.2 port 54; hidden; }; file \"s\"; };
         zone \"keyed.example\" { type secondary; primaries { 192.0.2.9; }; };
-        zone \"raw.example\" { type primary; file \"r\"; masterfile-format raw; };
+        zone \"raw.example\" { type primary; file \"r\"; masterfile-format map; };
         zone \"fwd.example\" { type forward; forwarders { 192.0.2.5; }; };
         zone \"version.bind\" CH { type primary; file \"c\"; };
         zone \".\" { type hint; file \"root\"; }; // zone \"no.example\" { type master; };";
@@ -180,15 +180,12 @@ fn update_policies_become_rules_up_to_the_first_denial() {
 #[test]
 fn what_is_left_out_is_one_line_for_all_zones_that_have_it() {
     let zones: String = ('a'..='f')
-        .map(|name| format!("zone \"{name}.example\" {{ type primary; file \"z\"; dnssec-policy default; also-notify {{ 192.0.2.7 key k; }}; }};\n"))
+        .map(|name| format!("zone \"{name}.example\" {{ type primary; file \"z\"; max-records 100; also-notify {{ 192.0.2.7 key k; }}; }};\n"))
         .collect();
     let left_out =
         only(&format!("options {{ pid-file none; forwarders {{ 9.9.9.9; }}; zone-statistics yes; }};\n{zones}"))
             .left_out;
-    assert_eq!(
-        left_out[0].to_string(),
-        "named.conf:2: dnssec-policy of 6 zones (a.example., b.example., c.example., …)"
-    );
+    assert_eq!(left_out[0].to_string(), "named.conf:2: max-records of 6 zones (a.example., b.example., c.example., …)");
     let expected = [
         LeftOutReason::Unsupported,
         LeftOutReason::AlsoNotify(vec!["192.0.2.7#k".to_owned()]),
@@ -361,7 +358,7 @@ fn a_view_that_is_imported_for_all_clients_keeps_the_restrictions_of_its_zones()
 
 #[test]
 fn a_zone_that_only_a_transfer_can_import_keeps_its_rules() {
-    let server = only("zone a { type primary; file a; masterfile-format raw; allow-transfer { 192.0.2.7; }; };");
+    let server = only("zone a { type primary; file a; masterfile-format map; allow-transfer { 192.0.2.7; }; };");
     assert_eq!(shown(&server.rules), ["192.0.2.7/32 transfer a."]);
 }
 

@@ -9,6 +9,7 @@ use ipnet::IpNet;
 use super::clients::network;
 use super::left_out::{LeftOutReason, LeftOuts};
 use super::query_clients::QueryClients;
+use super::storage::ZoneStorage;
 use super::syntax::{Statement, inherited, last, value};
 use crate::zone::Name;
 
@@ -24,6 +25,8 @@ pub struct BindZone {
     pub origin: Name,
     /// Where its content comes from.
     pub source: ZoneSource,
+    /// Its other files, and its signing.
+    pub storage: ZoneStorage,
     /// Whether BIND may refuse some clients of its view, such as by `allow-query`.
     pub is_restricted: bool,
     /// The clients that may query it.
@@ -70,6 +73,11 @@ pub enum NoContent {
 }
 
 impl NoContent {
+    /// Whether clients need no answers from such a zone.
+    pub fn is_dispensable(&self) -> bool {
+        matches!(self, NoContent::RootMirror | NoContent::Hints)
+    }
+
     /// Whether the running server can transfer the zone anyway.
     pub fn is_transferable(&self) -> bool {
         matches!(self, NoContent::BinaryFile(_) | NoContent::NoFile)
@@ -166,7 +174,7 @@ pub(super) fn source(
     match value(own, "type") {
         Some("primary" | "master") => {
             let format = inherited(settings, "masterfile-format");
-            if let Some(format) = format.and_then(|it| it.word(1)).filter(|format| *format != "text") {
+            if let Some(format) = format.and_then(|it| it.word(1)).filter(|format| !matches!(*format, "text" | "raw")) {
                 return ZoneSource::Nothing(NoContent::BinaryFile(format.to_owned()));
             }
             match value(own, "file") {

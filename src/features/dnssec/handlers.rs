@@ -32,6 +32,9 @@ pub struct SignZone {
     pub keys: Vec<String>,
     /// The names of their files, in the same order, for messages.
     pub key_names: Vec<String>,
+    /// Whether another server signs the zone with these keys, although it has no signatures here.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub in_use: bool,
     /// The algorithm of a new key: `ecdsa` or `ed25519`.
     pub algorithm: Option<String>,
     /// Whether to generate a separate KSK and ZSK.
@@ -147,7 +150,7 @@ pub(crate) async fn sign(
         }
     };
     // Caches still have answers without signatures, and the parent zone must not name a key yet.
-    if !is_signed {
+    if !is_signed && (!request.in_use || request.keys.is_empty()) {
         keys.iter_mut().for_each(|planned| planned.is_for = KeyUse::Next);
     }
     // A migrated zone keeps its denial of existence (NSEC or NSEC3), unless the request names one.

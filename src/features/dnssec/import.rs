@@ -6,7 +6,7 @@ use crate::admin::ApiError;
 use crate::dnssec::{
     KeyFileError, KeyStage, KeyUse, LeavingReason, PlannedKey, ZoneKey, is_revoked, key_tag, public_key, read_key,
 };
-use crate::zone::{Name, RecordType};
+use crate::zone::{Name, RecordType, Zone};
 
 /// The keys imported from files.
 #[derive(PartialEq, Eq, Debug)]
@@ -69,14 +69,20 @@ impl DnssecFeature {
     /// The keys in the files of a request. If the zone is signed, these must be all of its keys. If it has no DNSKEY
     /// records, the files have to state each key's role, unless there is only one.
     pub(super) fn given_keys(&self, origin: &Name, request: &SignZone) -> Result<GivenKeys, ApiError> {
-        let zones = self.cluster.zones.load();
-        let zone = zones.get(origin);
-        let dnskeys = zone.and_then(|zone| zone.apex().get(RecordType::DNSKEY));
-        let dnskeys: Vec<&[u8]> = dnskeys.iter().flat_map(|keys| keys.rdatas()).collect();
-        let is_signed = zone.is_some_and(|zone| zone.is_signed());
-        choose(origin, PublishedKeys { dnskeys: &dnskeys, is_signed }, request, now_s())
-            .map_err(|error| unusable(error.to_string()))
+        for_zone(origin, self.cluster.zones.load().get(origin).map(|zone| &**zone), request).map_err(unusable)
     }
+}
+
+/// Checks that the keys in a request can sign a zone that is not in the cluster yet.
+pub(crate) fn check_keys(zone: &Zone, request: &SignZone) -> Result<(), String> {
+    for_zone(zone.origin(), Some(zone), request).map(drop)
+}
+
+fn for_zone(origin: &Name, zone: Option<&Zone>, request: &SignZone) -> Result<GivenKeys, String> {
+    let dnskeys = zone.and_then(|zone| zone.apex().get(RecordType::DNSKEY));
+    let dnskeys: Vec<&[u8]> = dnskeys.iter().flat_map(|keys| keys.rdatas()).collect();
+    let is_signed = zone.is_some_and(Zone::is_signed);
+    choose(origin, PublishedKeys { dnskeys: &dnskeys, is_signed }, request, now_s()).map_err(|error| error.to_string())
 }
 
 fn choose(

@@ -1,5 +1,6 @@
 //! Reads the private keys of a zone that another server signs.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -15,7 +16,7 @@ const BESIDE: [&str; 2] = ["key", "state"];
 const MAX_KEY_FILE: u64 = 64 << 10;
 
 /// A request with the keys in these files, and with those of the zone in these directories.
-pub(super) fn read_keys<'p>(
+pub(crate) fn read_keys<'p>(
     zone: &Name,
     paths: impl IntoIterator<Item = &'p PathBuf>,
 ) -> Result<SignZone, CommandFailure> {
@@ -65,6 +66,18 @@ fn in_directory(zone: &Name, directory: &Path) -> Result<Vec<PathBuf>, CommandFa
         )));
     }
     Ok(found)
+}
+
+/// BIND's private keys in a directory, by zone. There are none if it cannot be read.
+pub(crate) fn keys_by_zone(directory: &Path) -> BTreeMap<Name, Vec<PathBuf>> {
+    let mut found = BTreeMap::<Name, Vec<PathBuf>>::new();
+    for path in fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()) {
+        if let Some(zone) = zone_of_key(&path).filter(|_| path.extension().is_some_and(|end| end == "private")) {
+            found.entry(zone).or_default().push(path);
+        }
+    }
+    found.values_mut().for_each(|files| files.sort());
+    found
 }
 
 /// The private key that a file belongs to: a shell's `K*` also matches the files beside it.

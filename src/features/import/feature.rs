@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use axum::extract::State;
 
 use super::resolvers::upload;
-use super::{named_conf, publish, resolvers};
+use super::{bind, publish, resolvers};
 use crate::admin::Needs::Admin;
 use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ApiError, ConsoleFile, console_file};
@@ -56,7 +56,7 @@ impl Feature for ImportFeature {
             CommandSpec::noun("resolver", "Imports the configuration of another resolver").group(HelpGroup::Resolver),
             CommandSpec::args("resolver import", resolvers::run),
             CommandSpec::args("zone follow", publish::follow),
-            CommandSpec::args("zone import", named_conf::run),
+            CommandSpec::args("zone import", bind::run),
             CommandSpec::args("zone publish", publish::publish),
         ]
     }

@@ -256,7 +256,7 @@ fn an_import_adds_no_rule_for_a_zone_that_it_does_not_import() {
         zone skipped.test {{ type secondary; }};"
     );
     fs::write(&config, zones).expect("writable");
-    let output = said(&node.ctl(&["zone", "import", text(&config)]));
+    let output = said(&node.ctl(&["zone", "import", text(&config), "--yes"]));
     assert!(output.contains("1 zone imported") && output.contains("its zone was not imported"), "{output}");
     let rules = node.told(&["access", "list"]);
     assert!(rules.contains("192.0.2.7/32 transfer new.test.") && rules.matches("192.0.2.7").count() == 1, "{rules}");
@@ -274,8 +274,8 @@ fn an_import_keeps_the_rules_of_a_base_zone_if_only_the_file_of_a_view_fails() {
         view outside { match-clients { any; };
             zone new.test { type primary; file outside.db; allow-transfer { 192.0.2.7; }; }; };";
     fs::write(&config, views).expect("writable");
-    let output = said(&node.ctl(&["zone", "import", text(&config)]));
-    assert!(output.contains("1 zone imported") && output.contains("view=inside: its zone was not"), "{output}");
+    let output = said(&node.ctl(&["zone", "import", text(&config), "--yes"]));
+    assert!(output.contains("1 zone imported") && output.contains("its file cannot be used"), "{output}");
     let rules = node.told(&["access", "list"]);
     assert!(rules.contains("192.0.2.7/32 transfer new.test.") && !rules.contains("10.0.0.1"), "{rules}");
 }
@@ -295,9 +295,6 @@ fn an_import_from_files_takes_over_rights_and_names_the_rest() {
     write("named.conf", format!("{old_key}{key}{}include \"named.conf.l*\";\n", zone("a.test", rights)));
     write("named.conf.local", zone("b.test", ""));
     let node = &cluster.nodes[0];
-    write("a.test.db.jnl", String::new());
-    let plan = node.told(&["zone", "import", text(&scene.path("named.conf")), "--dry-run"]);
-    assert!(plan.contains("a.test.db.jnl: updates that named has not written"), "{plan}");
     let done = node.told(&["zone", "import", text(&scene.path("named.conf")), "--yes"]);
     for part in ["2 zones imported", "rule: ext. update a.test.", "key rndc-key: ", "10.0.0.0/8 query a.test."] {
         assert!(done.contains(part), "{part} is not in {done}");

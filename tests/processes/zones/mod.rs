@@ -1,6 +1,7 @@
 //! Zones with other name servers: primaries, secondaries, catalogs, signatures and the zones above.
 
 pub(crate) mod address_aliases;
+mod bind_import;
 pub(crate) mod catalogs;
 mod datagram_limits;
 mod health_checks;

@@ -229,18 +229,6 @@ fn read_all(files: &ZoneFileArgs, views: &BTreeSet<ViewName>) -> Result<Vec<Depl
     Err(CommandFailure::say(Exit::No, format_args!("nothing was deployed:\n{}", wrong.join("\n"))))
 }
 
-/// The text of a zone's file, with its comments. A file that includes others, or that is not UTF-8, has a new text without
-/// them, and the second value says so.
-pub(crate) fn text_of(path: &Path, origin: &Name) -> anyhow::Result<(String, Option<&'static str>)> {
-    let (_, file, text) = read_file(path, Ok(origin.clone()))?;
-    let why = match (file.texts().count(), String::from_utf8(text)) {
-        (1, Ok(text)) => return Ok((text, None)),
-        (1, Err(_)) => "it is not encoded as UTF-8",
-        _ => "it includes other files",
-    };
-    Ok((whole_text(&file), Some(why)))
-}
-
 fn whole_text(file: &ZoneFile) -> String {
     String::from_utf8_lossy(&render(file.zone(), None)).into_owned()
 }

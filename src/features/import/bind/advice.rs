@@ -5,8 +5,6 @@ use crate::zone::Name;
 
 const UPSTREAMS: &str = "name the resolvers with `grapevine settings set resolver.upstreams ADDRESS…`";
 const RESOLVING: &str = "name the clients with `grapevine settings set resolver.allow NETWORK…`";
-const SIGNED: &str = "the zone is served without signatures, and a validating resolver refuses it while its parent has a DS \
-                      record: import the signed zone with `--from ADDRESS`, or remove the DS record first";
 const ENCRYPTED: &str = "give the certificate and addresses in [dns.tls] of grapevine.toml";
 
 /// Statements that users would miss, and what to do.
@@ -23,35 +21,32 @@ const ADVICE: &[(&[&str], &str)] = &[
         "name the addresses as `listen` in [dns] of grapevine.toml, or with `--dns`",
     ),
     (&["trust-anchors", "trusted-keys", "managed-keys"], "`grapevine settings set resolver.validate true`"),
-    (SIGNING, SIGNED),
     (&["catalog-zones"], "mirror the catalog with `grapevine zone mirror CATALOG ADDRESS --catalog`"),
     (&["rrset-order", "sortlist"], "`grapevine settings set dns.rotate true` changes the order of records"),
     (&["max-cache-size"], "set `cache-size` in [resolver] of grapevine.toml"),
     (&["tls", "http"], ENCRYPTED),
-    (DATABASES, "zones in a database are transferred: import them with `--from ADDRESS`"),
+    (&["allow-update-forwarding"], "nodes refuse updates of secondary zones; send them to the primary"),
+    (
+        &["deny-answer-addresses", "deny-answer-aliases"],
+        "`grapevine settings set resolver.no-rebinding true` filters private addresses",
+    ),
 ];
-
-/// Statements of zones that BIND signs.
-const SIGNING: &[&str] = &["dnssec-policy", "auto-dnssec", "inline-signing"];
-/// Statements of zones that BIND reads from a database.
-const DATABASES: &[&str] = &["dyndb", "dlz", "database"];
-
-/// Whether an import by zone transfer makes up for a statement.
-pub(super) fn is_solved_by_transfer(left_out: &LeftOut) -> bool {
-    let statement = left_out.what.as_str();
-    SIGNING.contains(&statement) || DATABASES.contains(&statement)
-}
 
 /// The statement, the consequence, and the command or setting that replaces it.
 pub(super) fn with_advice(left_out: &LeftOut) -> String {
     let advice = match &left_out.reason {
+        _ if left_out.is_database() => "zones in a database are transferred: import them with `--from ADDRESS`".to_owned(),
+        LeftOutReason::Unsupported if !left_out.zones.is_empty() && left_out.what.starts_with("forward") => {
+            "forward each delegated subdomain with `grapevine settings add resolver.routes DOMAIN=ADDRESS`".to_owned()
+        }
         LeftOutReason::Unsupported => {
             let advice = ADVICE.iter().find(|(names, _)| names.contains(&left_out.what.as_str()));
             advice.map_or("it has no counterpart here", |(_, advice)| advice).to_owned()
         }
         LeftOutReason::Setting { key, values } => {
             let values = if values.is_empty() { "VALUE…".to_owned() } else { values.join(" ") };
-            format!("`grapevine settings set {key} {values}`")
+            let scope = if left_out.zones.is_empty() { "" } else { "it can only be set for all zones: " };
+            format!("{scope}`grapevine settings set {key} {values}`")
         }
         LeftOutReason::ControlKey => "only `rndc` uses it, to control BIND".to_owned(),
         LeftOutReason::SeveralKeys => {

@@ -1,17 +1,14 @@
 //! Imports BIND's views: their networks, and the differences between their zone files and those of the base.
 
-use std::path::Path;
-
 use anyhow::{anyhow, ensure};
 
 use crate::cli::{CommandFailure, ask};
 use crate::client::ControlClient;
-use crate::features::history::commands::apply::read_file;
 use crate::features::history::{COMMIT_SET, ChangeSet, OneChange};
 use crate::features::views::{ViewRequest, ViewVerb};
 use crate::master::render;
 use crate::view::{View, differences};
-use crate::zone::Name;
+use crate::zone::{Name, Zone};
 
 fn networks(view: &View) -> Vec<String> {
     view.networks.iter().map(ToString::to_string).collect()
@@ -34,16 +31,13 @@ pub(super) fn create(client: &ControlClient, views: &[View]) -> Result<(), Comma
         .map(drop)
 }
 
-/// The text of the overlay that turns the zone in `base` into that in `full`.
-pub(super) fn overlay_text(origin: &Name, base: &Path, full: &Path) -> anyhow::Result<String> {
-    let [base, full] = [base, full].map(|path| read_file(path, Ok(origin.without_view())).map(|(_, file, _)| file));
-    let (base, full, view) = (base?, full?, origin.view().expect("only overlays have a base"));
+/// The text of the overlay that turns the zone `base` into `full`.
+pub(super) fn overlay_text(origin: &Name, base: &Zone, full: &Zone) -> anyhow::Result<String> {
+    let view = origin.view().expect("only overlays have a base");
     ensure!(
-        !base.zone().is_signed() && !full.zone().is_signed(),
+        !base.is_signed() && !full.is_signed(),
         "a view cannot change a pre-signed zone; import the unsigned files"
     );
-    let overlay = differences(base.zone(), full.zone())
-        .in_view(&view)
-        .map_err(|name| anyhow!("{name} is too long for the view"))?;
+    let overlay = differences(base, full).in_view(&view).map_err(|name| anyhow!("{name} is too long for the view"))?;
     Ok(String::from_utf8(render(&overlay, None))?)
 }

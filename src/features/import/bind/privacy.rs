@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use crate::access::AccessRule;
-use crate::cli::{CommandFailure, ConfirmArgs, ask, warn};
+use crate::cli::{CommandFailure, ask};
 use crate::client::{ClientError, ControlClient};
 use crate::features::zones::{PrivacyRequest, SET_PRIVACY, ZONE};
 use crate::named_conf::QueryClients;
 use crate::zone::Name;
 
 /// The clients of each zone that becomes private.
+#[derive(Default)]
 pub(super) struct PrivateImports(pub(super) BTreeMap<Name, QueryClients>);
 
 impl PrivateImports {
@@ -23,30 +24,20 @@ impl PrivateImports {
         self.0.contains_key(&origin.without_view())
     }
 
-    /// Asks before zones refuse clients that BIND answers.
-    pub(super) fn confirm(&self, confirm: &ConfirmArgs, is_dry_run: bool) -> Result<(), CommandFailure> {
+    /// The clients that BIND answers, and that the zones refuse.
+    pub(super) fn losses(&self) -> Vec<String> {
         let mut zones = BTreeMap::<&str, Vec<String>>::new();
         for (origin, clients) in &self.0 {
             clients.left_out.iter().for_each(|part| zones.entry(part).or_default().push(origin.to_string()));
         }
-        let parts = Vec::from_iter(zones.iter().map(|(part, zones)| format!("{part} (in {})", zones.join(", "))));
-        if parts.is_empty() {
-            return Ok(());
-        }
-        let loss = format!(
-            "no query rule can describe {}, so these clients are refused until you allow them with `grapevine access add \
-             CLIENT query ZONE`",
-            parts.join(" or ")
-        );
-        if is_dry_run || confirm.is_given() {
-            warn(loss);
-            return Ok(());
-        }
-        confirm.require(
-            &format!("nothing was imported yet: {loss}"),
-            "Import the zones anyway?",
-            "nothing was imported",
-        )
+        let loss = |(part, zones): (&str, Vec<String>)| {
+            format!(
+                "no query rule can describe {part} (in {}), so these clients are refused until you allow them with `grapevine \
+                 access add CLIENT query ZONE`",
+                zones.join(", ")
+            )
+        };
+        zones.into_iter().map(loss).collect()
     }
 
     /// Makes a zone private before its import, so that it is never public. A zone that exists is left as it is, because its import

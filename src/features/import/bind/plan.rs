@@ -1,0 +1,218 @@
+//! The steps of an import, and the differences from BIND that remain.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::path::{Path, PathBuf};
+
+use super::advice::{why_skipped, with_advice};
+use super::privacy::PrivateImports;
+use super::signing::KeySearch;
+use super::views::overlay_text;
+use super::zone_file::StoredZone;
+use crate::access::{AccessRule, TsigKey};
+use crate::features::dnssec::SignZone;
+use crate::features::secondary::MirrorRequest;
+use crate::named_conf::{BindServer, BindZone, ZoneSource};
+use crate::view::View;
+use crate::zone::{Name, Zone};
+
+/// The running server that the zones are transferred from.
+pub(super) struct Transfer {
+    pub(super) address: String,
+    pub(super) key: Option<Name>,
+}
+
+/// The import action for a zone.
+pub(super) enum Step {
+    /// Creates the zone with a text that comes from a file.
+    Create {
+        file: PathBuf,
+        text: String,
+    },
+    Mirror(MirrorRequest),
+    /// Leaves the zone out, for this reason.
+    Skip(String),
+    /// The zone's file cannot be used.
+    Unreadable,
+}
+
+/// See the module.
+#[derive(Default)]
+pub(super) struct Plan {
+    pub(super) views: Vec<View>,
+    pub(super) keys: Vec<TsigKey>,
+    pub(super) steps: Vec<(Name, Step)>,
+    /// The keys of each zone that the cluster signs from now on.
+    pub(super) signings: BTreeMap<Name, SignZone>,
+    pub(super) rules: Vec<AccessRule>,
+    pub(super) private: PrivateImports,
+    /// The records, signatures, restrictions and rights that are lost or widened. They need a confirmation.
+    pub(super) losses: Vec<String>,
+    /// The other things that are not imported.
+    pub(super) notes: Vec<String>,
+}
+
+impl Plan {
+    /// Reads all files of a server. Their relative names begin in `directory`.
+    pub(super) fn new(server: BindServer, views: Vec<View>, directory: &Path, transfer: Option<&Transfer>) -> Plan {
+        let mut plan = Plan { views, ..Plan::default() };
+        let with_overlays = server.zones.iter().filter(|zone| zone.origin.has_view());
+        let mut bases = HashMap::from_iter(with_overlays.map(|zone| (zone.origin.without_view(), None)));
+        let (mut keys, mut restricted) = (KeySearch::default(), BTreeMap::new());
+        for zone in &server.zones {
+            let step = match (&zone.source, transfer) {
+                (ZoneSource::File(file), None) => plan.read(zone, directory, file, &mut bases, &mut keys),
+                _ => plan.follow(zone, transfer),
+            };
+            if zone.is_restricted && step.is_import() {
+                restricted.insert(zone.origin.without_view(), zone.clients.clone());
+            }
+            plan.steps.push((zone.origin.clone(), step));
+        }
+        plan.private = PrivateImports(restricted);
+        plan.losses.extend(plan.private.losses());
+        plan.note_public_view(&server);
+        plan.add_rules(server, transfer.is_some());
+        plan
+    }
+
+    /// The step for a zone with a file. `bases` gets the zones that have overlays, which follow them.
+    fn read(
+        &mut self,
+        zone: &BindZone,
+        directory: &Path,
+        file: &str,
+        bases: &mut HashMap<Name, Option<Zone>>,
+        keys: &mut KeySearch,
+    ) -> Step {
+        let (origin, base) = (&zone.origin, zone.origin.without_view());
+        let read = StoredZone::read(&base, directory, file, &zone.storage).and_then(|mut stored| {
+            if let Some(base) = bases.get(&base).and_then(Option::as_ref) {
+                stored.text = overlay_text(origin, base, &stored.zone)?;
+                stored.lost_layout = Some("a view keeps only its differences");
+            }
+            Ok(stored)
+        });
+        let stored = match read {
+            Ok(stored) => stored,
+            Err(problem) => {
+                self.losses.push(format!("zone {origin}: {problem}"));
+                return Step::Unreadable;
+            }
+        };
+        match keys.find(&stored, directory, &zone.storage) {
+            Ok(None) => {}
+            Ok(Some(found)) if self.signings.get(&base).is_some_and(|other| other.key_names != found.key_names) => {
+                self.losses
+                    .push(format!("the DNSSEC keys of {origin}: all views of a zone are signed with the same keys"));
+            }
+            Ok(Some(found)) => drop(self.signings.insert(base.clone(), found)),
+            Err(loss) => self.losses.push(loss),
+        }
+        let StoredZone { file, zone, text, lost_layout, lost_updates, .. } = stored;
+        self.losses.extend(lost_updates);
+        let layout =
+            |why| format!("{}: its comments and layout, because {why}; the records are complete", file.display());
+        self.notes.extend(lost_layout.map(layout));
+        if let Some(kept) = bases.get_mut(origin) {
+            *kept = Some(zone);
+        }
+        Step::Create { file, text }
+    }
+
+    /// The step for any other zone.
+    fn follow(&mut self, BindZone { origin, source, storage, .. }: &BindZone, transfer: Option<&Transfer>) -> Step {
+        let mirror = |primaries, key| Step::Mirror(MirrorRequest { primaries, key, ..MirrorRequest::default() });
+        let (why, is_loss) = match (source, transfer) {
+            (ZoneSource::Primaries(primaries, key), _) => {
+                if storage.is_signed {
+                    self.losses.push(format!(
+                        "the signatures of {origin}: BIND adds them to the zone of its primaries, and nodes sign no secondary zone"
+                    ));
+                }
+                return mirror(self.with_running_server(origin, primaries, key, transfer), key.clone());
+            }
+            // A running server can transfer all zones that have content, whatever form its files have.
+            (ZoneSource::Nothing(why), _) if transfer.is_none() || !why.is_transferable() => {
+                (why_skipped(origin, why), !why.is_dispensable())
+            }
+            (_, Some(Transfer { address, key })) => {
+                if let ZoneSource::UnknownPrimaries(why) = source {
+                    self.losses.push(format!(
+                        "the primary of {origin}, because {why}: it follows {address}, and expires once that server is off. \
+                         Name its primary before: `grapevine zone mirror {origin} ADDRESS`"
+                    ));
+                }
+                return mirror(vec![address.clone()], key.clone());
+            }
+            (ZoneSource::UnknownPrimaries(why), None) => ((*why).to_owned(), true),
+            (ZoneSource::File(_) | ZoneSource::Nothing(_), None) => {
+                unreachable!("the caller and the arms above take these")
+            }
+        };
+        self.losses.extend(is_loss.then(|| format!("zone {origin}: {why}")));
+        Step::Skip(why)
+    }
+
+    /// The running server goes away. Until then it helps if the primaries do not know the nodes yet.
+    fn with_running_server(
+        &mut self,
+        origin: &Name,
+        primaries: &[String],
+        key: &Option<Name>,
+        transfer: Option<&Transfer>,
+    ) -> Vec<String> {
+        let mut primaries = primaries.to_vec();
+        match transfer {
+            Some(Transfer { address, key: other }) if other != key => self.notes.push(format!(
+                "{address} as a further primary of {origin}, because that needs another key: let {} transfer the zone to every node",
+                primaries.join(" and ")
+            )),
+            Some(Transfer { address, .. }) if !primaries.iter().any(|it| it == address || *it == format!("{address}:53")) => {
+                primaries.push(address.clone());
+            }
+            _ => {}
+        }
+        primaries
+    }
+
+    /// The zones of a view that is imported alone are for all clients.
+    fn note_public_view(&mut self, server: &BindServer) {
+        let is_public = |(origin, step): &(Name, Step)| step.is_import() && !self.private.contains(origin);
+        if let Some(view) = server.restricted_view.as_ref().filter(|_| self.steps.iter().any(is_public)) {
+            self.losses.push(format!(
+                "the clients of the view {view}: its zones are served to everybody. Without --view and --from, all views \
+                 are imported; `grapevine zone set ZONE private` restricts a zone"
+            ));
+        }
+    }
+
+    /// Adds the keys, the access rules, and the statements without a counterpart.
+    fn add_rules(&mut self, BindServer { keys, mut rules, left_out, .. }: BindServer, is_transferred: bool) {
+        for left_out in left_out.iter().filter(|it| !(is_transferred && it.is_database())) {
+            if left_out.is_loss() { &mut self.losses } else { &mut self.notes }.push(with_advice(left_out));
+        }
+        // The rules of any other zone would apply to the cluster's zone with that name.
+        let (imported, skipped): (Vec<_>, Vec<_>) = self.steps.iter().partition(|(_, step)| step.is_import());
+        let imported = HashSet::<Name>::from_iter(imported.iter().map(|(origin, _)| origin.without_view()));
+        let overlays = HashSet::<&Name>::from_iter(skipped.iter().map(|(origin, _)| origin).filter(|it| it.has_view()));
+        rules.retain(|rule| {
+            let is_skipped = |zone: &Name| zone.in_view(rule.view()).is_ok_and(|it| overlays.contains(&it));
+            rule.zone().is_some_and(|zone| imported.contains(zone) && !is_skipped(zone))
+        });
+        rules.extend(self.private.rules());
+        for (name, why) in &keys.unusable {
+            let key = name.parse::<Name>().ok();
+            let is_followed = |(_, step): &(Name, Step)| matches!(step, Step::Mirror(request) if request.key == key);
+            let has_rules = rules.extract_if(.., |rule| key.is_some() && rule.key() == key.as_ref()).count() > 0;
+            let is_used = has_rules || key.is_some() && self.steps.iter().any(is_followed);
+            if is_used { &mut self.losses } else { &mut self.notes }.push(format!("key {name}: {why}"));
+        }
+        (self.keys, self.rules) = (keys.keys, rules);
+    }
+}
+
+impl Step {
+    fn is_import(&self) -> bool {
+        matches!(self, Step::Create { .. } | Step::Mirror(_))
+    }
+}

@@ -1,0 +1,61 @@
+//! Finds the DNSSEC keys of imported zones, so that the zones stay valid with the DS records in their parents.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use super::zone_file::StoredZone;
+use crate::features::dnssec::{SignZone, check_keys, keys_by_zone, read_keys};
+use crate::named_conf::ZoneStorage;
+use crate::zone::Name;
+
+/// The private keys in the directories that were read so far. Many zones share one.
+#[derive(Default)]
+pub(super) struct KeySearch(BTreeMap<PathBuf, BTreeMap<Name, Vec<PathBuf>>>);
+
+impl KeySearch {
+    /// The request that continues the signing of a zone. The error says what the zone loses without its keys.
+    pub(super) fn find(
+        &mut self,
+        stored: &StoredZone,
+        directory: &Path,
+        storage: &ZoneStorage,
+    ) -> Result<Option<SignZone>, String> {
+        let (origin, has_signatures) = (stored.zone.origin(), stored.zone.is_signed());
+        if !storage.is_signed && !has_signatures {
+            return Ok(None);
+        }
+        let of_keys = storage.key_directory.as_ref().map_or_else(|| directory.to_owned(), |it| directory.join(it));
+        match self.usable(stored, &of_keys) {
+            Ok(keys) => {
+                let has_nsec3 = stored.signed_copy.as_ref().map_or(storage.has_nsec3, |copy| copy.has_nsec3());
+                let denial = (has_nsec3 && !has_signatures).then(|| "nsec3".to_owned());
+                Ok(Some(SignZone { denial, in_use: true, ..keys }))
+            }
+            // Another program has signed the file, and keeps doing that.
+            Err(_) if !storage.is_signed => Ok(None),
+            Err(why) if has_signatures => Err(format!(
+                "the signing of {origin}, because {why}: its signatures will expire, and it accepts no updates, until \
+                 `grapevine dnssec sign {origin} --key FILE` has imported its keys"
+            )),
+            Err(why) => Err(format!(
+                "the signatures of {origin}, because {why}: validating resolvers refuse the unsigned zone while its parent \
+                 has a DS record. Import it with `--from ADDRESS`, or remove the DS record first"
+            )),
+        }
+    }
+
+    fn usable(&mut self, stored: &StoredZone, directory: &Path) -> Result<SignZone, String> {
+        let origin = stored.zone.origin();
+        let mut in_directory = |place: &Path| {
+            let place = Path::new(".").join(place);
+            self.0.entry(place.clone()).or_insert_with(|| keys_by_zone(&place)).get(origin).cloned()
+        };
+        let files = in_directory(directory).or_else(|| in_directory(stored.file.parent()?));
+        let files = files.ok_or_else(|| {
+            format!("no private key of it can be read in {}", Path::new(".").join(directory).display())
+        })?;
+        let keys = read_keys(origin, &files).map_err(|failure| failure.to_string())?;
+        [&stored.zone].into_iter().chain(&stored.signed_copy).try_for_each(|zone| check_keys(zone, &keys))?;
+        Ok(keys)
+    }
+}
