@@ -5,9 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use ipnet::IpNet;
 
 use super::file::{ConfigText, unknown_setting};
+use super::settings::RESOLVER_UPSTREAMS;
 use super::settings::{DATA, DNS_LISTEN, SETTINGS};
 use super::{Config, ConfigErrors, Setting, SettingPlace};
 use crate::net::allowed_networks;
+use crate::resolver::ResolverSettings;
 use crate::settings::CheckedValue;
 
 /// The values of the cluster in TOML, by the keys of the configuration file.
@@ -106,17 +108,8 @@ impl Config {
         before: Option<&str>,
     ) -> Result<CheckedValue, SettingError> {
         let setting = shared(key)?;
-        let mut values: ClusterValues =
-            self.shared_values().filter_map(|(it, value, _)| Some((it.key.to_owned(), value?.to_owned()))).collect();
-        // The node's own value would count otherwise.
-        let (flags, without) = (self.flags.clone().without(setting), Some(setting));
-        let mut with = |value: Option<String>| {
-            values.remove(key);
-            values.extend(value.map(|value| (key.to_owned(), value)));
-            Config::read(&flags, self.text.clone(), Some(&text_of(&values)), without)
-        };
-        let old = with(before.map(str::to_owned));
-        let new = with(words.map(toml_of)).map_err(SettingError::Invalid)?;
+        let old = self.with_value(setting, before.map(str::to_owned));
+        let new = self.with_value(setting, words.map(toml_of)).map_err(SettingError::Invalid)?;
         let found = new.effective.iter().find(|entry| entry.setting == setting);
         let value = found.and_then(|entry| entry.value.clone()).unwrap_or_default();
         // A value that this node cannot use has given nothing to clients.
@@ -130,6 +123,20 @@ impl Config {
             losses: old.losses(&new),
             warning: old.warning(&new).or(ends_local.then_some(of_local)),
         })
+    }
+
+    /// The configuration if the cluster had this value in TOML, and the node none of its own.
+    fn with_value(&self, setting: Setting, value: Option<String>) -> Result<Config, ConfigErrors> {
+        let others = self.shared_values().filter(|(it, ..)| *it != setting);
+        let mut values: ClusterValues =
+            others.filter_map(|(it, value, _)| Some((it.key.to_owned(), value?.to_owned()))).collect();
+        values.extend(value.map(|value| (setting.key.to_owned(), value)));
+        Config::read(&self.flags.clone().without(setting), self.text.clone(), Some(&text_of(&values)), Some(setting))
+    }
+
+    /// The settings of the resolver if the cluster had these upstreams, in TOML.
+    pub(crate) fn resolver_with(&self, upstreams: &str) -> Option<ResolverSettings> {
+        self.with_value(RESOLVER_UPSTREAMS, Some(upstreams.to_owned())).ok()?.resolver
     }
 
     /// The loss by a new configuration that needs no confirmation.

@@ -67,7 +67,7 @@ pub struct UpstreamReport {
     /// Its problem, if it fails.
     #[serde(default)]
     pub problem: Option<UpstreamProblem>,
-    /// Whether its answers are validated with DNSSEC. `None` while it is unknown whether it supplies signatures.
+    /// Whether the upstream's answers are validated with DNSSEC. `None` while its support for signatures is unknown.
     #[serde(default)]
     pub is_validated: Option<bool>,
 }

@@ -12,7 +12,7 @@ use crate::cluster_state::Decisions;
 use crate::config::{ClusterValues, Config, RefusedValues, SETTINGS, SettingError, SettingPlace};
 use crate::features::settings::SharedSettings;
 use crate::ports::Published;
-use crate::resolver::any_answers;
+use crate::resolver::{ResolverSettings, UpstreamAddress, any_answers};
 use crate::settings::{CheckedValue, NodeSetting, SettingLog, ValueSource};
 use crate::zone::{ZoneSet, catalog_name};
 
@@ -99,6 +99,11 @@ impl SharedSettings for SettingsInUse {
     fn check(&self, key: &str, words: Option<&[String]>, before: Option<&str>) -> Result<CheckedValue, SettingError> {
         let config = self.state.lock().clone();
         config.check_value(key, words, before)
+    }
+
+    fn resolver_with(&self, upstreams: &str) -> Option<ResolverSettings> {
+        let config = self.state.lock().clone();
+        config.resolver_with(upstreams)
     }
 }
 
@@ -204,7 +209,10 @@ impl SettingsFollower {
             _ => return to_use,
         };
         let Some(resolver) = resolver.filter(|resolver| !resolver.upstreams.is_empty()) else { return to_use };
-        if !any_answers(&resolver, TRIAL_TIME).await {
+        // Queries must not go on in plaintext after a change to encrypted upstreams.
+        let is_encrypted = |it: &ResolverSettings| it.upstreams.iter().all(UpstreamAddress::is_encrypted);
+        let ends_plaintext = is_encrypted(&resolver) && config.resolver.as_ref().is_some_and(|old| !is_encrypted(old));
+        if !ends_plaintext && !any_answers(&resolver, TRIAL_TIME).await {
             let reason = "none of these upstreams answers; it is tried again".to_owned();
             to_use.failed.insert(UPSTREAMS.to_owned(), reason);
             match old {

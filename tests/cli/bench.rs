@@ -250,6 +250,10 @@ impl SharedSettings for WithoutSettings {
     fn check(&self, key: &str, _: Option<&[String]>, _: Option<&str>) -> Result<CheckedValue, SettingError> {
         Err(SettingError::Unknown(key.to_owned()))
     }
+
+    fn resolver_with(&self, _: &str) -> Option<grapevine::resolver::ResolverSettings> {
+        None
+    }
 }
 
 impl ClusterKeys for WithoutKeys {

@@ -1,7 +1,12 @@
 //! `grapevine zone publish` and `zone follow`: another cluster serves selected zones, and has neither private keys nor
 //! write access.
 
-use std::net::SocketAddr;
+use std::collections::BTreeSet;
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::time::timeout;
 
 use crate::access::AccessRule;
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, ask, print};
@@ -14,12 +19,15 @@ use crate::features::secondary::commands::catalog;
 use crate::features::secondary::{KEEP_CATALOG, MIRROR, MirrorRequest};
 use crate::features::settings::{CHANGE_SETTING, ChangeSetting, SETTINGS, change_as};
 use crate::features::zones::ZONE;
+use crate::host::connect;
 use crate::settings::strings;
 use crate::transaction::Confirmation;
 use crate::zone::Name;
 
 /// The setting with the servers that are notified of changes.
 const SECONDARIES: &str = "dns.also-notify";
+/// How long a connection to a primary may take.
+const CONNECT_TIME: Duration = Duration::from_secs(3);
 
 /// Makes this cluster the hidden primary of another cluster, which gets no private keys and cannot edit
 ///
@@ -53,6 +61,8 @@ pub(crate) struct ZonePublishArgs {
 pub(crate) struct ZoneFollowArgs {
     /// The offer that `zone publish` printed
     offer: String,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
     #[command(flatten)]
     control: ControlArgs,
 }
@@ -109,6 +119,13 @@ pub(crate) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
             args.confirm.require(&loss, "Publish it anyway?", "nothing was published")?;
         }
     }
+    let primaries = if args.at.is_empty() { own_addresses(&client, &args.notify)? } else { args.at.clone() };
+    if let Some(address) = primaries.iter().find(|address| address.ip().is_unspecified() || address.port() == 0) {
+        return Err(CommandFailure::say(
+            Exit::Usage,
+            format!("no secondary can reach {address}; give --at a node's own address"),
+        ));
+    }
     let notified = args.notify.iter().map(|node| format!("{node}#{name}")).collect();
     let notify = (!args.notify.is_empty()).then(|| ChangeSetting { add: notified, ..ChangeSetting::of(SECONDARIES) });
     if let Some(change) = &notify {
@@ -132,7 +149,6 @@ pub(crate) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
     if let Some(change) = &notify {
         change_as(&client, &args.confirm, change)?;
     }
-    let primaries = if args.at.is_empty() { own_addresses(&client)? } else { args.at.clone() };
     let offer = Offer { name, secret: key.secret, primaries };
     print(&format!("On a node of the other cluster:\n\n  grapevine zone follow '{}'\n", offer.show()))?;
     Ok(Exit::Ok)
@@ -158,12 +174,38 @@ fn transfer(key: &Name, zone: &str) -> String {
     format!("{key} transfer {zone}")
 }
 
-/// The members' DNS addresses, assuming that they use this node's port.
-fn own_addresses(client: &ControlClient) -> Result<Vec<SocketAddr>, CommandFailure> {
+/// The addresses at which the members serve DNS. Those on loopback count only if all secondaries are on this machine too.
+fn own_addresses(client: &ControlClient, notified: &[String]) -> Result<Vec<SocketAddr>, CommandFailure> {
     let status = ask(client.send(STATUS))?;
-    let port = status.process.dns.first().map_or(53, SocketAddr::port);
-    let members = status.node_status.members.iter().filter(|member| member.this_node || member.state.is_active());
-    Ok(members.map(|member| SocketAddr::new(member.gossip.ip(), port)).collect())
+    let (own, mut addresses) = (&status.process.dns, Vec::new());
+    let port = own.iter().find(|it| !it.ip().is_loopback()).or(own.first()).map_or(53, SocketAddr::port);
+    for member in status.node_status.members.iter().filter(|member| member.this_node || member.state.is_active()) {
+        if !member.this_node {
+            // Members do not report their listeners. They usually have this node's port, at their gossip address.
+            addresses.push(SocketAddr::new(member.gossip.ip(), port));
+            continue;
+        }
+        let at = |listener: &SocketAddr| match status.process.nat_address {
+            Some(public) if !listener.ip().is_loopback() => SocketAddr::new(public, listener.port()),
+            _ if listener.ip().is_unspecified() => SocketAddr::new(member.gossip.ip(), listener.port()),
+            _ => *listener,
+        };
+        addresses.extend(own.iter().map(at));
+    }
+    let is_local = |text: &String| {
+        text.parse().or_else(|_| text.parse().map(|it: SocketAddr| it.ip())).is_ok_and(|it: IpAddr| it.is_loopback())
+    };
+    if !own.iter().all(|it| it.ip().is_loopback()) || !notified.iter().all(is_local) {
+        addresses.retain(|address| !address.ip().is_loopback());
+    }
+    let mut seen = BTreeSet::new();
+    addresses.retain(|address| seen.insert(*address));
+    if addresses.is_empty() {
+        let message =
+            "nothing was published: no address is known at which other machines reach the nodes; name one with --at";
+        return Err(CommandFailure::say(Exit::Usage, message));
+    }
+    Ok(addresses)
 }
 
 fn remove(client: &ControlClient, name: &Name, confirm: &ConfirmArgs) -> Result<Confirmation, CommandFailure> {
@@ -197,6 +239,7 @@ pub(crate) fn follow(args: &ZoneFollowArgs) -> Result<Exit, CommandFailure> {
         CommandFailure::say(Exit::Usage, message.to_owned())
     })?;
     let client = args.control.client()?.in_one_change();
+    check_primaries(&client, &offer.primaries, &args.confirm)?;
     let key = SharedKey { name: offer.name.clone(), algorithm: ALGORITHM.to_owned(), secret: offer.secret };
     ask(client.send(ADD_TSIG_KEYS.with(&AddKeys { keys: vec![key], ..AddKeys::default() })))?;
     let primaries = offer.primaries.iter().map(ToString::to_string).collect();
@@ -204,6 +247,39 @@ pub(crate) fn follow(args: &ZoneFollowArgs) -> Result<Exit, CommandFailure> {
     ask(client.send(MIRROR.with(&request).of(&offer.name)))?;
     print("this cluster is a secondary for the zones of the other one; `grapevine zone mirror` shows their state\n")?;
     Ok(Exit::Ok)
+}
+
+/// Fails if the addresses of an offer lead to this node, and asks if they lead to no server. The other cluster exists already.
+fn check_primaries(
+    client: &ControlClient,
+    primaries: &[SocketAddr],
+    confirm: &ConfirmArgs,
+) -> Result<(), CommandFailure> {
+    let own = ask(client.send(STATUS))?.process.dns;
+    let is_own = |primary: &SocketAddr| {
+        let is_wildcard = |it: &SocketAddr| it.ip().is_unspecified() && it.port() == primary.port();
+        primary.ip().is_unspecified()
+            || own.contains(primary)
+            || primary.ip().is_loopback() && own.iter().any(is_wildcard)
+    };
+    let listed = Vec::from_iter(primaries.iter().map(ToString::to_string)).join(", ");
+    let advice =
+        "on the other cluster, `grapevine zone publish --at ADDRESS:PORT` prints a command with another address";
+    if primaries.iter().all(is_own) {
+        return Err(CommandFailure::say(
+            Exit::Usage,
+            format!("nothing was changed: {listed} is this node itself; {advice}"),
+        ));
+    }
+    let responds = async |primary: &SocketAddr| matches!(timeout(CONNECT_TIME, connect(*primary)).await, Ok(Ok(_)));
+    let results = ask(async {
+        Ok::<_, CommandFailure>(join_all(primaries.iter().filter(|it| !is_own(it)).map(responds)).await)
+    })?;
+    if results.contains(&true) {
+        return Ok(());
+    }
+    let consequence = format!("no zone would arrive, because this machine cannot connect to {listed}; {advice}");
+    confirm.require(&consequence, "Follow it anyway?", "nothing was changed")
 }
 
 #[cfg(test)]

@@ -27,8 +27,8 @@ use crate::settings::{
 use crate::tables::OrderedSet;
 use crate::transaction::{Diagnostic, WarningCode};
 
-/// The status with which a change that causes a loss for clients is refused until the user confirms it.
-pub(super) const WOULD_LOSE: StatusCode = StatusCode::PRECONDITION_REQUIRED;
+/// The status with which a change that causes a loss, or cannot take effect, is refused until the user confirms it.
+pub(crate) const WOULD_LOSE: StatusCode = StatusCode::PRECONDITION_REQUIRED;
 /// The setting whose new values are tested before they are stored.
 pub(crate) const SERVICE: &str = "dns.service";
 /// The maximum size of a value. Members send their values to each other in one message.
@@ -57,7 +57,7 @@ pub struct ChangeSetting {
     /// Elements to remove from a list.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub remove: Vec<String>,
-    /// Change it even if clients lose something, or logged queries are deleted.
+    /// Change it even if clients lose something, logged queries are deleted, or it has no effect.
     pub accept_loss: bool,
     /// Only report what would change: `warnings` has what clients would lose.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -106,9 +106,9 @@ pub(crate) struct CheckedSetting {
     pub(crate) change: ClusterSetting,
     /// The entry to write. There is none if nothing is new.
     pub(crate) entry: Option<EntryChange>,
-    /// Why a secret in it stays readable for others, or why a part has no effect.
+    /// Why a secret in it stays readable for others, or what it waits for.
     pub(crate) warning: Option<Diagnostic>,
-    /// The losses that it causes for clients.
+    /// The losses that it causes for clients, and its parts without effect.
     pub(crate) losses: Vec<String>,
 }
 
@@ -204,14 +204,16 @@ impl SettingsFeature {
         caller: &Caller,
     ) -> Result<ChangedSetting, ApiError> {
         let guard = self.lock.lock().await;
-        let CheckedSetting { change, entry, warning, .. } = self.check_setting(wanted()?, accept_loss, caller).await?;
+        let CheckedSetting { change, entry, warning, losses } =
+            self.check_setting(wanted()?, accept_loss, caller).await?;
         if let Some(entry) = entry {
             self.transactions.commit_config(caller, entry, None).await?;
         }
         drop(guard);
         let spread = self.spread_of(change).await;
         let unvalidated = self.unvalidated_after(std::slice::from_ref(&spread.change)).await;
-        Ok(ChangedSetting { warnings: warning.map(|it| it.text).into_iter().chain(unvalidated).collect(), ..spread })
+        let warnings = losses.into_iter().chain(warning.map(|it| it.text)).chain(unvalidated).collect();
+        Ok(ChangedSetting { warnings, ..spread })
     }
 
     /// Checks the changes of one setting in a change set, in their order. A loss must be accepted by each that removes something.
@@ -261,10 +263,6 @@ impl SettingsFeature {
             if let Some(validator) = &validator {
                 checked.losses.extend(validator.losses(key, &checked.value).await);
             }
-            if !accept_loss && !checked.losses.is_empty() {
-                let message = format!("nothing was changed, because {}", checked.losses.join("; "));
-                return Err(ApiError::new(WOULD_LOSE, message));
-            }
             losses = checked.losses;
             of_clients = WarningCode::AffectsClients.all(checked.warning.map(str::to_owned)).pop();
             let distinct = |elements| list(&OrderedSet::from_iter(elements).into_vec());
@@ -279,6 +277,12 @@ impl SettingsFeature {
             // A note about nothing would be undone instead of the last change.
             return Ok(CheckedSetting { change: last.unwrap_or(change), entry: None, warning: None, losses });
         }
+        let [seen, wanted] = [&stored, &change.value].map(|value| value.as_deref().or(default.as_deref()));
+        losses.extend(self.without_effect(key, change.value.as_deref(), seen));
+        losses.extend(self.silent_upstreams(&change).await);
+        if !accept_loss && !losses.is_empty() {
+            return Err(ApiError::new(WOULD_LOSE, format!("nothing was changed, because {}", losses.join("; "))));
+        }
         if let Some(validator) = &validator
             && let Some(reason) = validator.refusal(&change).await
         {
@@ -286,12 +290,12 @@ impl SettingsFeature {
         }
 
         let readable = WarningCode::UnencryptedSecret.all(self.urls.readable_secret(&change)).pop();
-        let [seen, wanted] = [&stored, &change.value].map(|value| value.as_deref().or(default.as_deref()));
-        let edit = ListEdit::between(seen, wanted);
-        let void = self.without_effect(key, change.value.as_deref(), seen);
-        let void = void.into_iter().reduce(|one, other| format!("{one}; {other}"));
-        let entry = Some(EntryChange::Set { change: change.clone(), edit, default });
-        let warning = readable.or(of_clients).or(WarningCode::NoEffect.all(void).pop());
+        let entry = Some(EntryChange::Set {
+            change: change.clone(),
+            edit: ListEdit::between(seen, wanted),
+            default: default.clone(),
+        });
+        let warning = readable.or(of_clients).or(WarningCode::NoEffect.all(self.awaited_device(&change)).pop());
         Ok(CheckedSetting { change, entry, warning, losses })
     }
 

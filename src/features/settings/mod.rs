@@ -17,6 +17,7 @@ pub(crate) use change::{CHANGE_SETTING, SERVICE};
 pub use change::{ChangeSetting, ChangedSetting, UndoSetting};
 pub(crate) use commands::{change_as, confirmed};
 
+pub(crate) use change::WOULD_LOSE;
 pub use report::SettingsReport;
 pub(crate) use report::{SETTINGS, SETTINGS_LOG, addresses};
 pub use state::SharedSettings;

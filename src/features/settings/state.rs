@@ -8,7 +8,7 @@ use tokio::sync::{Mutex, watch};
 
 use crate::cluster::{Cluster, Component, Parts, ServedZones};
 use crate::config::SettingError;
-use crate::resolver::ResolverSlot;
+use crate::resolver::{ResolverSettings, ResolverSlot};
 use crate::settings::{CheckedValue, ClusterSetting, NodeSetting};
 use crate::transaction::{Transactions, UrlSealer};
 
@@ -52,6 +52,8 @@ pub trait SharedSettings: std::fmt::Debug + Send + Sync {
     fn changes(&self) -> watch::Receiver<Arc<Vec<NodeSetting>>>;
     /// Checks a new value in place of the one before. `None` takes the setting away.
     fn check(&self, key: &str, words: Option<&[String]>, before: Option<&str>) -> Result<CheckedValue, SettingError>;
+    /// The settings of the resolver with these upstreams, in TOML.
+    fn resolver_with(&self, upstreams: &str) -> Option<ResolverSettings>;
 }
 
 /// A feature that checks new values against the state of the members.

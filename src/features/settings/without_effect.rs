@@ -1,6 +1,7 @@
 //! Checks of a valid value against the state of the cluster.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
+use std::time::Duration;
 
 use super::hidden_routes::hidden_routes;
 use super::state::SettingsFeature;
@@ -8,25 +9,48 @@ use crate::blocking::GroupMember;
 use crate::cluster_state::ClusterSnapshot;
 use crate::features::local::signed_device_domain;
 use crate::net::{network, unmapped};
-use crate::settings::strings;
+use crate::resolver::{ResolverSettings, silent_upstreams};
+use crate::settings::{ClusterSetting, strings};
 
 /// The settings that the status checks. Other features report `devices.domain` and `queries.ignore-clients`.
 pub(super) const CHECKED_KEYS: [&str; 5] =
     ["resolver.dns64", "resolver.policies", "resolver.private-domains", "resolver.private-networks", "resolver.routes"];
 
+/// How long new upstreams may take to respond.
+const TRIAL_TIME: Duration = Duration::from_secs(2);
+
 impl SettingsFeature {
-    /// The warnings about the parts of a value in TOML that have no effect, except for routes that the value `before` has too.
+    /// The parts of a value in TOML that can have no effect, except for elements that the value `before` has too.
     pub(super) fn without_effect(&self, key: &str, value: Option<&str>, before: Option<&str>) -> Vec<String> {
         let routes = |value: Option<&str>| BTreeSet::from_iter(strings(value.filter(|_| key == "resolver.routes")));
         let mut warnings = hidden_routes(&routes(value) - &routes(before), &self.cluster.zones.load(), |_| true);
-        warnings.extend(unmatched(key, value, &self.served.0.load()));
+        warnings.extend(unmatched(key, value, before, &self.served.0.load()));
         warnings
+    }
+
+    /// The reason against replacing the cluster's upstreams, if none of the new ones responds to this node.
+    pub(super) async fn silent_upstreams(&self, change: &ClusterSetting) -> Option<String> {
+        // The first upstreams replace nothing that works, so they can wait for the network.
+        let is_switch = change.key == "resolver.upstreams" && strings(change.before.as_deref()).next().is_some();
+        let new = self.settings.resolver_with(change.value.as_deref().filter(|_| is_switch)?)?;
+        let (fallback, single_label, routes) = Default::default();
+        let new = ResolverSettings { fallback, single_label, routes, ..new };
+        let silent = silent_upstreams(&new, TRIAL_TIME).await;
+        let is_useless = !silent.is_empty() && silent.len() == HashSet::<_>::from_iter(&new.upstreams).len();
+        is_useless.then(|| format!("none of the new upstreams responds ({})", silent.join("; ")))
+    }
+
+    /// The warning about a name in `queries.ignore-clients` that no device has yet.
+    pub(super) fn awaited_device(&self, change: &ClusterSetting) -> Option<String> {
+        let (ClusterSetting { key, value, .. }, zones) = (change, self.served.0.load());
+        let is_unknown = |text: &String| matches!(GroupMember::read(text), Some(GroupMember::Device(name)) if zones.state().blocking().device(&name).is_none());
+        let name = strings(value.as_deref().filter(|_| key == "queries.ignore-clients")).find(is_unknown)?;
+        Some(format!("{name} in {key} has no effect yet: no device has that name; `grapevine device set` names one"))
     }
 }
 
-/// The warning for the first element that matches nothing. `zones` are the served ones.
-fn unmatched(key: &str, value: Option<&str>, zones: &ClusterSnapshot) -> Option<String> {
-    let blocking = zones.state().blocking();
+/// The message about the first new element that matches nothing. `zones` are the served ones.
+fn unmatched(key: &str, value: Option<&str>, before: Option<&str>, zones: &ClusterSnapshot) -> Option<String> {
     let setting = |other: &str| zones.state().decisions().settings().usable_value(other, |_| true);
     let value_of = |other: &str| if other == key { value.map(str::to_owned) } else { setting(other) };
     if matches!(key, "resolver.dns64" | "resolver.no-ipv6")
@@ -39,13 +63,6 @@ fn unmatched(key: &str, value: Option<&str>, zones: &ClusterSnapshot) -> Option<
     }
     let (is_void, why): (&dyn Fn(&str) -> bool, _) = match key {
         "devices.domain" => return signed_device_domain(zones, &value?.trim_matches('"').parse().ok()?),
-        "queries.ignore-clients" => (
-            &|text| {
-                GroupMember::read(text)
-                    .is_some_and(|it| matches!(it, GroupMember::Device(name) if blocking.device(&name).is_none()))
-            },
-            "no device has that name; `grapevine device set` names one",
-        ),
         "resolver.private-domains" | "resolver.policies" | "resolver.routes" => (
             &|text| {
                 text.split('=').next().is_some_and(|name| name.contains(['*', ',', '|', '^']) || name.contains("\\032"))
@@ -63,6 +80,7 @@ fn unmatched(key: &str, value: Option<&str>, zones: &ClusterSnapshot) -> Option<
         _ => return None,
     };
     let single = value.filter(|text| text.starts_with('"')).map(|text| text.trim_matches('"').to_owned());
-    let void = strings(value).chain(single).find(|text| is_void(text))?;
+    let known = BTreeSet::from_iter(strings(before));
+    let void = strings(value).chain(single).find(|text| !known.contains(text) && is_void(text))?;
     Some(format!("{} in {key} has no effect: {why}", void.split('=').next().unwrap_or_default()))
 }

@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::str::FromStr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use hyper::http::uri::PathAndQuery;
 use ipnet::IpNet;
@@ -24,6 +25,8 @@ const HTTPS_PORT: u16 = 443;
 /// The word for full recursion.
 const ROOT: &str = "root";
 
+/// The longest time for which an answer is used (RFC 8767 §4 recommends to cap TTLs).
+pub(super) const MAX_TTL: Duration = Duration::from_secs(24 * 3600);
 /// The usual number of UDP sockets for one upstream.
 pub const UPSTREAM_SOCKETS: usize = 200;
 
@@ -178,6 +181,11 @@ impl UpstreamAddress {
     /// Whether the upstream is in a private network. Then it can know names that only exist there.
     pub fn is_private(&self) -> bool {
         is_private(self.socket.ip())
+    }
+
+    /// Whether queries to the upstream are encrypted.
+    pub fn is_encrypted(&self) -> bool {
+        matches!(self.protocol, UpstreamProtocol::Tls { .. } | UpstreamProtocol::Https { .. })
     }
 
     /// Whether the upstream's AD bit is trusted, because the response cannot be altered in transit.

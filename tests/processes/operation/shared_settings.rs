@@ -81,7 +81,7 @@ fn a_change_that_would_leave_clients_without_answers_is_not_made_by_accident() {
     node.told(&["settings", "set", "resolver.upstreams", &upstream]);
     until("the node to resolve", || resolves(node.dns));
 
-    let tried = node.told(&["settings", "set", "resolver.upstreams", "127.0.0.9:9"]);
+    let tried = node.told(&["settings", "set", "resolver.upstreams", "127.0.0.9:9", "--yes"]);
     let kept = format!("  ns1 uses [\"{upstream}\"]: none of these upstreams answers; it is tried again\n");
     assert!(tried.contains("used by 0 of 1 nodes") && tried.contains(&kept), "{tried}");
     assert!(resolves(node.dns));

@@ -193,7 +193,7 @@ fn the_import_uses_only_the_settings_that_apply_to_a_client() {
         services("America/Lima"),
     );
     std::fs::write(&file, config).expect("the directory is ours");
-    let report = said(&node.ctl(&["resolver", "import", text(&file)])).replace(['\n', ' '], "");
+    let report = said(&node.ctl(&["resolver", "import", text(&file), "--yes"])).replace(['\n', ' '], "");
     assert!(report.contains("allschedulesuseEurope/Berlin") && report.contains("allsearchengines"), "{report}");
     await_outcome(&node, "search.example A 127.0.1.6", SAFE);
     assert_outcomes(node.dns, &[("search.example A 127.0.1.5", REAL)]);

@@ -14,7 +14,7 @@ const REAL: &str = "192.0.2.1";
 fn import(node: &Node, name: &str, content: &str, flags: &[&str]) -> String {
     let file = node.home.join(name);
     std::fs::write(&file, content).expect("the directory is ours");
-    let output = node.ctl(&[&["resolver", "import", text(&file)], flags].concat());
+    let output = node.ctl(&[&["resolver", "import", text(&file), "--yes"], flags].concat());
     assert!(output.status.success(), "{}", said(&output));
     Vec::from_iter(said(&output).split_whitespace()).join(" ")
 }
@@ -176,7 +176,7 @@ fn protection_never_gets_weaker_silently() {
         &[
             "tls://dns.example.net:853",
             "tls://[2001:db8::1]:853#b.example",
-            "in plaintext",
+            "the imported ones replace them",
             "keeps answering 10.0.0.0/8",
         ],
     );

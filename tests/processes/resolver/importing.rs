@@ -182,7 +182,7 @@ fn clients_of_dnsmasq_and_unbound_get_the_same_answers_after_the_move() {
         let mut node = scene.node(&format!("ns{index}"));
         net.place(&mut node, 1, 53);
         node.start();
-        let told = node.told(&["import", text(&file)]);
+        let told = node.told(&["import", text(&file), "--yes"]);
         assert!(told.contains("saved as change set"), "{told}");
         let new = address(1, 53).ip().to_string();
         let differing = || {

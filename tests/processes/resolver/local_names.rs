@@ -253,7 +253,7 @@ fn the_closest_rewrite_of_adguard_home_wins_and_a_later_import_replaces_it() {
             format!("schema_version: 14\ndns:\n  upstream_dns: ['{}']\n  rewrites:\n{lines}", outside.dns),
         )
         .expect("it is ours");
-        node.told(&["import", text(&file)]);
+        node.told(&["import", text(&file), "--yes"]);
     };
     import(&[("*.corp.example", "www.corp.example"), ("nas.lan", "10.0.0.9")]);
     expect(&node, &[("x.corp.example", "192.0.2.80 www.corp.example."), ("nas.lan", "10.0.0.9")]);

@@ -59,14 +59,14 @@ fn each_route_that_a_zone_hides_is_reported() {
     ));
     let domains = ["ad.example.test.", "new.example.test.", "a.old.example.test."].map(str::to_owned);
     let routes = domains.clone().map(|domain| format!("{domain}={UPSTREAM}")).join(" ");
-    assert_eq!(hidden_routes(node, &format!("settings add resolver.routes {routes}")), domains.clone().into());
+    assert_eq!(hidden_routes(node, &format!("settings add resolver.routes {routes} --yes")), domains.clone().into());
     assert_eq!(node.ask(OUTSIDE, "pc.ad.example.test", "A").rcode, "NXDOMAIN");
     assert_eq!(hidden_routes(node, &format!("settings add resolver.routes other.example={UPSTREAM}")), [].into());
     let network = BTreeSet::from(["10.3.0.0/23".to_owned()]);
     assert_eq!(hidden_routes(node, "zone add 1.3.10.in-addr.arpa --ns ns.other."), network);
     assert_eq!(hidden_routes(node, "status"), &network | &domains.into());
     node.run_all(&String::from_iter(
-        (0..7).map(|it| format!("settings add resolver.routes {it}.example.test={UPSTREAM}\n")),
+        (0..7).map(|it| format!("settings add resolver.routes {it}.example.test={UPSTREAM} --yes\n")),
     ));
     assert!(node.ctl(&["status", "--all"]).stdout.contains("more routes have no effect"));
 }

@@ -132,7 +132,7 @@ fn query_log(tree: &mut OptionTree, imported: &mut Imported) {
             let subject = if is_root {
                 Some("/^$/".to_owned())
             } else if text.starts_with("@@") {
-                imported.report.note_part(text, "queries.ignore-names has no exceptions; list narrower domains in it");
+                imported.report.lose_part(text, "queries.ignore-names has no exceptions; list narrower domains in it");
                 None
             } else {
                 filter_rules::pattern(text, true, imported).map(|it| it.subject())

@@ -15,8 +15,9 @@ use crate::transaction::ChangedSet;
 
 /// Imports the configuration of Pi-hole, AdGuard Home, dnsmasq, Unbound or Technitium
 ///
-/// The import is one change, which `grapevine undo` reverts. Existing settings are kept. The output lists every option
-/// as imported, as without effect on answers, or with the difference and a workaround.
+/// The import is one change, which `grapevine undo` reverts. Existing settings are kept, except for the upstreams. If
+/// names, rules or a protection would be lost, the command lists them and asks first. The output lists every other option as
+/// imported, as without effect on answers, or with the difference and a workaround.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ImportArgs {
     /// A Pi-hole backup, pihole.toml, AdGuardHome.yaml, dnsmasq.conf, unbound.conf, the response of Technitium's
@@ -39,6 +40,19 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
         .map_err(|error| CommandFailure::say(Exit::Usage, format_args!("{shown}: {error}")))?;
     let client = args.output.control.client()?;
     let prepared = ask(Prepared::new(&client, &mut imported, &shown.to_string(), args.dry_run))?;
+    let options = imported.report.into_lists();
+    let consequence = options.consequence().filter(|_| !args.dry_run && !prepared.request.changes.is_empty());
+    // A user who is asked needs the whole account first.
+    let (before, after) = match consequence.is_some() && !args.confirm.is_given() {
+        true => (options.render_losses() + &options.render(), String::new()),
+        false => (options.render_losses(), options.render()),
+    };
+    if !args.output.json.json {
+        print(before.trim_start())?;
+    }
+    if let Some(consequence) = consequence {
+        args.confirm.require(&consequence, "Import it anyway?", "nothing was imported")?;
+    }
     let mut changed = ChangedSet { dry_run: args.dry_run, ..ChangedSet::default() };
     if !prepared.request.changes.is_empty() {
         changed = confirmed(&client, &args.confirm, async |client, accept_loss| {
@@ -48,7 +62,6 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
     if prepared.changes_settings() {
         changed.warnings.extend(ask(silent_upstreams(&client))?);
     }
-    let options = imported.report.into_lists();
     if args.output.json.json {
         print_json(&json!({ "change": changed, "options": options }))?;
     } else {
@@ -56,7 +69,7 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
         if changed.set.is_some() && !args.dry_run {
             print("add --yes to that command if clients would lose their resolver\n")?;
         }
-        print(&options.render())?;
+        print(&after)?;
     }
     Ok(if prepared.is_refused { Exit::No } else { exit_of_set(&changed) })
 }

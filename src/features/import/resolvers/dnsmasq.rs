@@ -210,7 +210,7 @@ pub(super) fn access(lines: &Lines, imported: &mut Imported) {
         }
         (Some(_), _) => {
             for line in &limits {
-                imported.report.at(line.id).note(
+                imported.report.at(line.id).lose(
                     "nodes limit clients by address, not by interface: they answer private networks and those of all \
                 their interfaces. Check dns.listen, and exclude a WAN or guest network with resolver.deny",
                 );

@@ -66,7 +66,7 @@ impl ExistingRules {
         let (verb, name) = (if allows { "allow" } else { "block" }, shell_word(name));
         report
             .at(*option)
-            .note(format!("the cluster keeps its opposite rule; `grapevine {verb}{flag} {name}` replaces it"));
+            .lose(format!("the cluster keeps its opposite rule; `grapevine {verb}{flag} {name}` replaces it"));
         true
     }
 }

@@ -89,7 +89,7 @@ impl Imported {
             None => known.push(data),
             Some(other) => self
                 .report
-                .note(format!("{name} has {other} already, and a CNAME must stand alone; remove one of them")),
+                .lose(format!("{name} has {other} already, and a CNAME must stand alone; remove one of them")),
         }
     }
 
@@ -98,10 +98,10 @@ impl Imported {
             return Some(data.to_owned());
         }
         let Some(record) = (LocalRecord { name: owner.clone(), data: data.to_owned(), ttl: 0 }).record() else {
-            self.report.note("the record is invalid; correct it, and add it with `grapevine local add`");
+            self.report.lose("the record is invalid; correct it, and add it with `grapevine local add`");
             return None;
         };
-        check_local_record(&record.key()).map_err(|refusal| self.report.note(refusal.to_string())).ok()?;
+        check_local_record(&record.key()).map_err(|refusal| self.report.lose(refusal.to_string())).ok()?;
         Some(format!("{} {}", record.rtype, rdata_to_text(record.rtype, record.rdata.as_wire())))
     }
 
@@ -138,7 +138,7 @@ impl Imported {
     /// Subscribes to a list for these groups, or for all.
     pub(super) fn subscribe(&mut self, title: &str, source: &str, allow: bool, groups: Vec<String>) {
         if !source.starts_with("http://") && !source.starts_with("https://") {
-            return self.report.note_part(source, LOCAL_FILE);
+            return self.report.lose_part(source, LOCAL_FILE);
         }
         let list = ListRequest { name: title.to_owned(), source: source.to_owned(), allow, groups, hours: None };
         self.lists.push((list, self.report.current));
@@ -220,7 +220,8 @@ impl Imported {
         let removals = owners.iter().map(|owner| format!("remove {owner}\n"));
         let lines: String = removals.chain(records.iter().map(|record| format!("add {record}"))).collect();
         let ttl = Some(existing.soa().ttl);
-        let edit = EditOne { zone, verb: RecordVerb::Batch, lines, ttl, expect: None, declare: true };
+        let edit =
+            EditOne { zone, verb: RecordVerb::Batch, lines, ttl, expect: None, declare: true, accept_loss: false };
         (!edit.lines.is_empty()).then_some(OneChange::Records(edit))
     }
 }

@@ -51,12 +51,12 @@ impl Includes {
         report: &mut Report,
     ) -> Vec<ConfigFile> {
         let Some(main) = self.main.clone() else {
-            report.note("that file did not come with it; import it separately");
+            report.lose("that file did not come with it; import it separately");
             return Vec::new();
         };
         let (base, mut files) = (main.parent().unwrap_or(&main), Vec::new());
         let Some(paths) = locate(&main, Path::new(named), is_wanted, report) else {
-            report.note(
+            report.lose(
                 "the files are not here; copy them beside the main file, in a directory of the same \
                  name, and repeat the import",
             );
@@ -65,7 +65,7 @@ impl Includes {
         for path in paths.into_iter().filter(|path| *path != main) {
             self.files += 1;
             if self.files > MAX_FILES || self.bytes >= MAX_BYTES {
-                report.note(format!("an import reads at most {MAX_FILES} files and {} MiB", MAX_BYTES >> 20));
+                report.lose(format!("an import reads at most {MAX_FILES} files and {} MiB", MAX_BYTES >> 20));
                 break;
             }
             let name = path.strip_prefix(base).unwrap_or(&path).display().to_string();
@@ -74,7 +74,7 @@ impl Includes {
                     self.bytes += bytes.len() as u64;
                     files.push(ConfigFile { name, text: text_of(&bytes) });
                 }
-                Err(error) => report.note(format!("{name} cannot be read: {error}")),
+                Err(error) => report.lose(format!("{name} cannot be read: {error}")),
             }
         }
         files

@@ -64,7 +64,7 @@ impl Imported {
         for (name, option) in lines.iter().filter_map(|(name, _)| self.origins.get_key_value(name)) {
             self.report
                 .at(*option)
-                .note(format!("it replaces the local name {name}; `grapevine local add` restores that"));
+                .lose(format!("it replaces the local name {name}; `grapevine local add` restores that"));
         }
         lines.extend(exceptions.iter().map(|name| (name, format!("remove {name}\nadd {name} CNAME {name}\n"))));
         self.names.extend(generated.into_iter().map(|name| (name, Vec::new())));

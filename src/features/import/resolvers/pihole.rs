@@ -149,7 +149,7 @@ impl Backup {
         lines.add_file(&ConfigFile { name: "misc.dnsmasq_lines".to_owned(), text }, includes, report);
         let reads_directory = tree.switch("misc.etc_dnsmasq_d", report);
         if reads_directory == Some(true) && self.tables.is_empty() {
-            report.note("the files in dnsmasq.d are not read; import each of them, or a backup from Teleporter");
+            report.lose("the files in dnsmasq.d are not read; import each of them, or a backup from Teleporter");
         }
         for (name, bytes) in
             self.files.iter().filter(|(name, _)| name.ends_with(".conf") && !GENERATED.contains(&name.as_str()))

@@ -11,13 +11,14 @@ use super::report::OptionId;
 use super::rules::Scope;
 use super::settings::{WantedRoute, route_key};
 use crate::blocking::GroupMember;
-use crate::encryption::without_credentials;
+use crate::encryption::{without_credentials, without_secrets};
 use crate::features::blocking::BlockingReport;
 use crate::features::devices::DeviceReport;
 use crate::features::history::OneChange;
 use crate::features::settings::{ChangeSetting, SettingsReport};
 use crate::local::LocalRecord;
 use crate::net::network;
+use crate::resolver::UpstreamAddress;
 use crate::settings::strings;
 use crate::text::shell_word;
 use crate::zone::Zone;
@@ -70,10 +71,11 @@ impl Imported {
         let has_rules = self.names.values().any(|answers| !answers.is_empty());
         self.add_to("resolver.policies", has_rules.then_some(ZONE));
         self.fit_routes(&existing);
-        self.fit_upstreams(&existing);
+        let upstreams = self.fit_upstreams(&existing);
         self.fit_denials(&existing);
         self.fit_protection(&existing);
         let mut pieces = self.setting_pieces(&existing);
+        pieces.extend(upstreams);
         pieces.extend(self.device_pieces(&existing));
         pieces.extend(self.group_pieces(&existing));
         pieces.extend(self.list_pieces(&existing));
@@ -131,7 +133,7 @@ impl Imported {
             match known.get(&key) {
                 None => self.add_to("resolver.routes", [format!("{part}={wanted}")]),
                 Some(same) if *same == wanted => {}
-                Some(other) => self.report.note(format!(
+                Some(other) => self.report.lose(format!(
                     "the cluster keeps its route {part}={other}; \
                      to replace it, remove it from resolver.routes and repeat the import"
                 )),
@@ -139,7 +141,9 @@ impl Imported {
         }
     }
 
-    fn fit_upstreams(&mut self, existing: &Existing) {
+    /// Returns the change that replaces the cluster's upstreams. Beside those, the imported ones would get few queries or none, and
+    /// their filters and encryption would not apply.
+    fn fit_upstreams(&mut self, existing: &Existing) -> Option<Piece> {
         let (old, new) = (existing.list(UPSTREAMS), self.settings.lists.entry(UPSTREAMS).or_default());
         match self.settings.default_upstream {
             Some((upstream, option)) if old.iter().all(|it| it == upstream) => new.push((upstream.to_owned(), option)),
@@ -148,22 +152,29 @@ impl Imported {
             )),
             None => {}
         }
-        let plain = |list: Vec<&String>| {
-            Vec::from_iter(list.into_iter().filter(|it| !it.contains("://")).map(|it| shell_word(it))).join(" ")
-        };
-        let (old_plain, new_plain) = (plain(old.iter().collect()), plain(new.iter().map(|(it, _)| it).collect()));
-        if let Some((_, option)) =
-            new.first().filter(|_| !old.is_empty() && old_plain.is_empty() != new_plain.is_empty())
-        {
-            self.report.at(*option).note(format!(
-                "the cluster now has encrypted and unencrypted upstreams, so queries can go out in plaintext; \
-                `grapevine settings remove {UPSTREAMS} {old_plain}{new_plain}` prevents that"
-            ));
-        }
-        let fallback = self.settings.lists.get("resolver.fallback").filter(|_| !old.is_empty() && old_plain.is_empty());
+        let replaced =
+            Vec::from_iter(old.iter().filter(|it| new.iter().all(|(other, _)| !is_same_upstream(it, other))));
+        let option = new.first().map(|(_, option)| *option).filter(|_| !replaced.is_empty());
+        let was_encrypted = !old.is_empty() && old.iter().all(|it| it.contains("://"));
+        let fallback = self.settings.lists.get("resolver.fallback").filter(|_| was_encrypted && option.is_none());
         for (_, option) in fallback.into_iter().flatten().filter(|(it, _)| !it.contains("://")) {
-            self.report.at(*option).note("queries go out in plaintext if the upstreams fail; check resolver.fallback");
+            self.report.at(*option).lose("queries go out in plaintext if the upstreams fail; check resolver.fallback");
         }
+        let (option, new) = (option?, self.settings.lists.remove(UPSTREAMS)?);
+        let new = Vec::from_iter(new.into_iter().map(|(upstream, _)| upstream));
+        let is_exposed = was_encrypted && new.iter().any(|it| !it.contains("://"));
+        let replaced = Vec::from_iter(replaced.into_iter().map(|it| without_secrets(it))).join(", ");
+        self.report.at(option).lose_part(
+            format!("the cluster's upstreams {replaced}"),
+            format!(
+                "the imported ones replace them{}",
+                if is_exposed { ", and queries go out in plaintext" } else { "" }
+            ),
+        );
+        Some((
+            OneChange::Setting(ChangeSetting { value: Some(new), accept_loss: true, ..ChangeSetting::of(UPSTREAMS) }),
+            option,
+        ))
     }
 
     /// The longest prefix decides, so a new allowed network would override a wider denied one.
@@ -206,7 +217,7 @@ impl Imported {
         if let Some(option) = self.settings.access_limit.filter(|_| !extra.is_empty()) {
             self.report
                 .at(option)
-                .note(format!("the cluster also keeps answering {}; check resolver.allow", extra.join(", ")));
+                .lose(format!("the cluster also keeps answering {}; check resolver.allow", extra.join(", ")));
         }
         if existing.setting("resolver.no-rebinding").0 == Some("true")
             && existing.list("resolver.private-networks").is_empty()
@@ -273,7 +284,7 @@ impl Imported {
                 existing.blocking.groups.iter().find(|it| it.name == group.name && Some(it.exempt) != group.exempt)
             {
                 let state = if known.exempt { "exempt from" } else { "subject to" };
-                self.report.at(option).note(format!(
+                self.report.at(option).lose(format!(
                     "the existing group {} stays {state} the rules for all clients; see `grapevine group set --help`",
                     group.name
                 ));
@@ -300,7 +311,7 @@ impl Imported {
                 pieces.push((OneChange::Filter(filter), option));
             } else if schedules != filter.schedules.iter().flat_map(|it| it.read()).collect() {
                 let reason = "the cluster keeps its schedule for this filter; see `grapevine filter list`";
-                self.report.at(option).note_part(filter.name, reason);
+                self.report.at(option).lose_part(filter.name, reason);
             }
         }
         pieces
@@ -322,4 +333,9 @@ impl Imported {
         }
         pieces
     }
+}
+
+/// Whether two texts are the same upstream. One can lack the default port.
+fn is_same_upstream(one: &str, other: &str) -> bool {
+    one == other || one.parse::<UpstreamAddress>().is_ok_and(|one| other.parse() == Ok(one))
 }

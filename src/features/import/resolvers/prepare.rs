@@ -87,7 +87,7 @@ async fn accepted(
         batch.iter().for_each(|(change, _)| append(&mut trial, change.clone()));
         match (refusal(client, &trial).await?, batch) {
             (None, _) => accepted = trial,
-            (Some(reason), [(_, option)]) => report.at(*option).note(reason),
+            (Some(reason), [(_, option)]) => report.at(*option).lose(reason),
             (Some(_), _) => {
                 let (first, second) = batch.split_at(batch.len() / 2);
                 open.extend([second, first]);
@@ -120,7 +120,7 @@ fn append(changes: &mut Vec<OneChange>, piece: OneChange) {
 async fn refusal(client: &ControlClient, changes: &[OneChange]) -> Result<Option<String>, ClientError> {
     let request = ChangeSet { changes: changes.to_vec(), dry_run: true, ..ChangeSet::default() };
     match client.send(COMMIT_SET.with(&request).longer_by(IMPORT_TIMEOUT)).await {
-        Err(ClientError::Refused { status: 400 | 404 | 409 | 422, message, .. }) => Ok(Some(message)),
+        Err(ClientError::Refused { status: 400 | 404 | 409 | 422 | 428, message, .. }) => Ok(Some(message)),
         other => other.map(|_| None),
     }
 }
@@ -148,7 +148,7 @@ async fn policy_zone(client: &ControlClient, imported: &mut Imported) -> Result<
     let parsed = parse_zone(&origin, ZONE, &client.send(SHOW.of(&origin)).await?.text);
     let report = |error| {
         imported.report.begin_key("the policy zone `imported`");
-        imported.report.note(format!("it cannot be read, so the rules of earlier imports may be replaced: {error}"));
+        imported.report.lose(format!("it cannot be read, so the rules of earlier imports may be replaced: {error}"));
     };
     Ok(parsed.map(|(zone, _)| zone).map_err(report).ok())
 }

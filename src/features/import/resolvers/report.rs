@@ -56,8 +56,8 @@ struct ReadOption {
     place: Option<String>,
     text: String,
     has_effect: bool,
-    /// The part of the option, if not all of it, and the reason with a remedy.
-    notes: BTreeSet<(Option<String>, String)>,
+    /// The part of the option, if not all of it, the reason with a remedy, and whether it is a loss.
+    notes: BTreeSet<(Option<String>, String, bool)>,
 }
 
 /// The three lists.
@@ -83,6 +83,9 @@ pub(super) struct Listed {
     /// The difference, with a workaround.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
+    /// Whether names, rules or a protection are lost. The import then needs a confirmation.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_loss: bool,
 }
 
 /// The options of a program that are not imported. Names are separated by spaces, and a final `*` matches any rest.
@@ -90,6 +93,8 @@ pub(super) struct OptionTable {
     pub(super) without_effect: &'static str,
     /// With the reason. `NAME=VALUE` gives the value with which an option makes no difference; by default, that is off.
     pub(super) reported: &'static [(&'static str, &'static str)],
+    /// The reported options without which names, rules or a protection are lost.
+    pub(super) losses: &'static str,
 }
 
 impl Report {
@@ -131,12 +136,22 @@ impl Report {
 
     /// Reports that the current option is not imported, or behaves differently.
     pub(super) fn note(&mut self, reason: impl Into<String>) {
-        self.option().notes.insert((None, reason.into()));
+        self.option().notes.insert((None, reason.into(), false));
     }
 
     /// The same for a part of it.
     pub(super) fn note_part(&mut self, part: impl Into<String>, reason: impl Into<String>) {
-        self.option().notes.insert((Some(part.into()), reason.into()));
+        self.option().notes.insert((Some(part.into()), reason.into(), false));
+    }
+
+    /// Reports that names, rules or a protection of the current option are lost. The import asks before that.
+    pub(super) fn lose(&mut self, reason: impl Into<String>) {
+        self.option().notes.insert((None, reason.into(), true));
+    }
+
+    /// The same for a part of it.
+    pub(super) fn lose_part(&mut self, part: impl Into<String>, reason: impl Into<String>) {
+        self.option().notes.insert((Some(part.into()), reason.into(), true));
     }
 
     /// Classifies the current option, which no reader imports.
@@ -146,6 +161,7 @@ impl Report {
             let mut names = names.split_whitespace().map(|name| name.split_once('=').unwrap_or((name, "no")));
             match names.find(|(name, _)| is_meant(name)) {
                 Some((_, neutral)) if neutral.eq_ignore_ascii_case(value) => return self.without_effect(),
+                Some(_) if table.losses.split_whitespace().any(is_meant) => return self.lose(*reason),
                 Some(_) => return self.note(*reason),
                 None => {}
             }
@@ -167,15 +183,17 @@ impl Report {
     pub(super) fn into_lists(self) -> Lists {
         let mut lists = Lists::default();
         for ReadOption { key, place, text, has_effect, notes } in self.options {
-            let listed = |option, reason| Listed { option, place: place.clone(), reason };
+            let listed = |option, reason, is_loss| Listed { option, place: place.clone(), reason, is_loss };
             if notes.is_empty() {
-                if has_effect { &mut lists.imported } else { &mut lists.without_effect }.push(listed(key, None));
+                if has_effect { &mut lists.imported } else { &mut lists.without_effect }.push(listed(key, None, false));
             }
             let shown = |part: Option<String>| {
                 without_credentials(part.as_ref().unwrap_or(&text)).chars().take(MAX_TEXT).collect()
             };
             lists.reported.extend(
-                notes.into_iter().map(|(part, reason)| listed(shown(part), Some(without_credentials(&reason)))),
+                notes
+                    .into_iter()
+                    .map(|(part, reason, is_loss)| listed(shown(part), Some(without_credentials(&reason)), is_loss)),
             );
         }
         lists
@@ -183,22 +201,45 @@ impl Report {
 }
 
 impl Lists {
-    /// The names in the first two lists, and the reported options by reason.
+    /// The reason for a confirmation, if the import loses something.
+    pub(super) fn consequence(&self) -> Option<String> {
+        let mut losses = self.reported.iter().filter(|it| it.is_loss);
+        let (Listed { option, reason, .. }, others) = (losses.next()?, losses.count());
+        let others = if others == 0 { String::new() } else { format!(", and {others} more") };
+        let text = format!(
+            "nothing was imported yet, because it loses {option} ({}){others}",
+            reason.as_deref().unwrap_or_default()
+        );
+        Some(text.replace(char::is_control, " "))
+    }
+
+    /// The losses, by reason.
+    pub(super) fn render_losses(&self) -> String {
+        self.render_reported(true, "lost or replaced")
+    }
+
+    /// The names in the first two lists, and the other reported options by reason.
     pub(super) fn render(&self) -> String {
         let mut text = String::new();
         for (title, list) in [("imported", &self.imported), ("without effect on answers", &self.without_effect)] {
             let names = Vec::from_iter(BTreeSet::from_iter(list.iter().map(|it| it.option.as_str())));
             text.extend((!names.is_empty()).then(|| format!("\n{title}:\n{}", wrap(&names.join(", "), "  "))));
         }
+        printable(&text) + &self.render_reported(false, "not taken over, or with a difference")
+    }
+
+    fn render_reported(&self, is_loss: bool, title: &str) -> String {
+        let reported = Vec::from_iter(self.reported.iter().filter(|it| it.is_loss == is_loss));
+        if reported.is_empty() {
+            return String::new();
+        }
         let mut by_reason = BTreeMap::<_, (usize, Vec<&Listed>)>::new();
-        for (index, listed) in self.reported.iter().enumerate() {
+        for (index, listed) in reported.iter().enumerate() {
             by_reason.entry(listed.reason.as_deref().unwrap_or_default()).or_insert((index, Vec::new())).1.push(listed);
         }
         let mut by_reason = Vec::from_iter(by_reason);
         by_reason.sort_by_key(|(_, (first, _))| *first);
-        if !by_reason.is_empty() {
-            text += &format!("\n{} not taken over, or with a difference:\n", plural(self.reported.len(), "item"));
-        }
+        let mut text = format!("\n{} {title}:\n", plural(reported.len(), "item"));
         for (reason, (_, options)) in by_reason {
             for Listed { option, place, .. } in options.iter().take(MAX_SHOWN) {
                 let place = place.as_ref().map(|it| format!("{it}: ")).unwrap_or_default();
@@ -209,6 +250,10 @@ impl Lists {
             }
             text += &wrap(reason, "      ");
         }
-        text.replace(|letter: char| letter.is_control() && letter != '\n', " ")
+        printable(&text)
     }
+}
+
+fn printable(text: &str) -> String {
+    text.replace(|letter: char| letter.is_control() && letter != '\n', " ")
 }

@@ -175,7 +175,7 @@ impl Imported {
     /// Compiles a regular expression, or reports why it cannot be a rule.
     pub(super) fn expression(&mut self, text: &str) -> Option<Pattern> {
         if let Err(error) = Subject::read(&format!("/{text}/")) {
-            self.report.note(format!("{error}; correct it, or refuse a whole client with resolver.deny"));
+            self.report.lose(format!("{error}; correct it, or refuse a whole client with resolver.deny"));
             return None;
         }
         NamePattern::compile([text]).ok().map(|set| Pattern::Expression(text.to_owned(), set))
@@ -214,7 +214,7 @@ impl Imported {
                 );
             }
             if !exempt.is_empty() {
-                report.note(format!(
+                report.lose(format!(
                     "what it blocks is not blocked for the groups {}; `grapevine block --group GROUP NAME` does that",
                     exempt.join(", ")
                 ));

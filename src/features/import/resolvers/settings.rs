@@ -84,7 +84,7 @@ impl Imported {
     /// Checks an upstream in Grapevine's syntax, and returns its canonical form.
     pub(super) fn upstream(&mut self, text: &str) -> Option<String> {
         let Ok(upstream) = text.parse::<UpstreamAddress>() else {
-            self.report.note_part(
+            self.report.lose_part(
                 text,
                 "an upstream needs an address or a full host name; add it with `grapevine settings add`",
             );
@@ -136,7 +136,7 @@ impl Imported {
     pub(super) fn client_network(&mut self, text: &str) -> Option<IpNet> {
         let found = network(text.trim_matches(['[', ']'])).map(|network| unmapped(network).trunc());
         if found.is_none() {
-            self.report.note_part(
+            self.report.lose_part(
                 text,
                 "only addresses and networks work here; `grapevine device list` shows those of devices",
             );
@@ -232,7 +232,7 @@ impl Imported {
         let is_plain = |text: &String| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte));
         let name = ascii.filter(is_plain).and_then(|text| text.parse().ok());
         if name.is_none() {
-            self.report.note(format!("{text:?} is not a domain name; correct it and repeat the import"));
+            self.report.lose(format!("{text:?} is not a domain name; correct it and repeat the import"));
         }
         name
     }

@@ -25,6 +25,7 @@ const OTHERS: OptionTable = OptionTable {
          temporaryDisableBlockingTill blockListUpdateIntervalHours blockListNextUpdatedOn proxy* \
          concurrentForwarding forwarderRetries forwarderTimeout forwarderConcurrency forwarderProtocol enableLogging loggingType ignoreResolverLogs useLocalTime logFolder \
          enableInMemoryStats maxStatFileDays recursionNetworkACL recursionDeniedNetworks recursionAllowedNetworks",
+    losses: "proxy.type",
     reported: &[
         ("dnsServerLocalEndPoints", OWN_LISTENERS),
         ("proxy.type", "nodes query upstreams directly, without the proxy; use a DoT or DoH upstream for privacy"),
@@ -130,7 +131,7 @@ fn access(tree: &mut OptionTree, imported: &mut Imported) {
         }
         Some(_) => imported
             .report
-            .note("the clients in resolver.allow can still use recursion; by default, that is the node's machine"),
+            .lose("the clients in resolver.allow can still use recursion; by default, that is the node's machine"),
     }
 }
 

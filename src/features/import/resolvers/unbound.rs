@@ -80,7 +80,7 @@ pub(super) fn read(file: &ConfigFile, includes: &mut Includes) -> Imported {
     }
     if !has_forwarders && (uses_tls || !is_complete) {
         imported.report.begin_key("the default upstream");
-        imported.report.note(
+        imported.report.lose(
             "a missing file or tls-upstream may require encrypted forwarders; \
              if not, run `grapevine settings add resolver.upstreams root`",
         );
@@ -201,7 +201,7 @@ fn forward(clause: &Clause, needs_tls: bool, imported: &mut Imported) -> bool {
         let (key, value) = (statement.key.as_str(), statement.value(0));
         imported.report.at(statement.id);
         match (key.trim_start_matches("forward-").trim_start_matches("stub-"), &domain) {
-            (_, None) => imported.report.note("its clause has no valid name"),
+            (_, None) => imported.report.lose("its clause has no valid name"),
             _ if is_root && clause.kind == "stub-zone" => {
                 imported.report.note("for a private root, set resolver.root-hints and the upstream `root`")
             }
@@ -228,7 +228,7 @@ fn forward(clause: &Clause, needs_tls: bool, imported: &mut Imported) -> bool {
             ("name", _)
                 if !clause.statements.iter().any(|it| it.key.ends_with("-addr") || it.key.ends_with("-host")) =>
             {
-                imported.report.note("the zone has no server; the upstream `root` resolves it by full recursion");
+                imported.report.lose("the zone has no server; the upstream `root` resolves it by full recursion");
             }
             ("name" | "tls-upstream", _) => {}
             _ => imported.report.classify(&OTHERS, key, value),

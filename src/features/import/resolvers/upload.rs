@@ -19,6 +19,7 @@ use crate::admin::{ApiError, Caller, read};
 use crate::client::ClientError;
 use crate::cluster::blocking;
 use crate::features::import::feature::Ctx;
+use crate::features::settings::WOULD_LOSE;
 use crate::host::block_on;
 use crate::transaction::ChangedSet;
 
@@ -36,7 +37,7 @@ pub(crate) struct ImportRequest {
     /// Whether to only report the changes.
     #[serde(default)]
     dry_run: bool,
-    /// Import it even if that deletes logged queries.
+    /// Import it even if that loses names, rules or a protection, or deletes logged queries.
     #[serde(default)]
     accept_loss: bool,
 }
@@ -65,7 +66,11 @@ pub(crate) async fn import(State(shared): Ctx, caller: Caller, body: Bytes) -> R
         let mut imported = detected.map_err(|it| refuse(it.to_string()))?;
         let prepared = block_on(Prepared::new(&client, &mut imported, &name, dry_run));
         let prepared = prepared.map_err(unavailable)?;
-        Ok::<_, ApiError>((prepared.accepting(accept_loss), prepared.changes_settings(), imported.report.into_lists()))
+        let options = imported.report.into_lists();
+        match options.consequence().filter(|_| !accept_loss && !dry_run && !prepared.request.changes.is_empty()) {
+            Some(consequence) => Err(ApiError::new(WOULD_LOSE, consequence)),
+            None => Ok((prepared.accepting(accept_loss), prepared.changes_settings(), options)),
+        }
     };
     let (request, tests_upstreams, options) = blocking(prepare).await??;
     let mut change = ChangedSet { dry_run: request.dry_run, ..ChangedSet::default() };

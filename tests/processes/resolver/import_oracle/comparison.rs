@@ -45,6 +45,7 @@ fn compare(generate: fn(&mut Config), start: fn(&Path, SocketAddr) -> StockProgr
             "resolver",
             "import",
             "--json",
+            "--yes",
             text(&config.directory.join("main.conf")),
         ]))
         .expect("JSON");

@@ -12,7 +12,7 @@ use crate::features::import::resolvers::report::OptionTable;
 use crate::net::{HardwareAddress, network};
 
 const OTHERS: OptionTable =
-    OptionTable { without_effect: "uid upstreams_cache_* safe_search.* blocked_services.*", reported: &[] };
+    OptionTable { without_effect: "uid upstreams_cache_* safe_search.* blocked_services.*", reported: &[], losses: "" };
 
 /// A client that rules can name.
 pub(super) struct Client {
@@ -59,14 +59,14 @@ fn client(mut tree: OptionTree, common: &Filters, imported: &mut Imported) -> Cl
     let has_own = tree.switch("use_global_settings", report) == Some(false);
     for key in ["parental_enabled", "safebrowsing_enabled"] {
         if tree.switch(key, report) == Some(true) && has_own {
-            report.note_part(format!("{key} of {name}"), BY_LIST);
+            report.lose_part(format!("{key} of {name}"), BY_LIST);
         }
     }
     let has_services = tree.switch("use_global_blocked_services", report) != Some(true);
     own.searches.retain(|_| has_own);
     own.services.retain(|_| has_services);
     if !tree.texts("upstreams", report).is_empty() {
-        report.note_part(
+        report.lose_part(
             format!("the upstreams of {name}"),
             "all clients share the upstreams; filter with `grapevine blocklist add --group` instead",
         );
@@ -87,7 +87,7 @@ fn client(mut tree: OptionTree, common: &Filters, imported: &mut Imported) -> Cl
     let (ids, others): (Vec<_>, Vec<_>) =
         ids.into_iter().partition(|id| network(id).is_some() || id.parse::<HardwareAddress>().is_ok());
     for id in others {
-        report.note_part(
+        report.lose_part(
             format!("the ClientID {id} of {name}"),
             "clients are identified by MAC or IP address; see `grapevine device list`",
         );
@@ -110,7 +110,7 @@ fn client(mut tree: OptionTree, common: &Filters, imported: &mut Imported) -> Cl
     }
     if is_ignored && ids.iter().filter_map(|id| network(id)).any(|it| it.prefix_len() < it.max_prefix_len()) {
         let reason = "all clients in that network are omitted, even those with settings of their own; see queries.ignore-clients";
-        imported.report.note_part(format!("the query log omits {name}"), reason);
+        imported.report.lose_part(format!("the query log omits {name}"), reason);
     }
     imported.add_to("queries.ignore-clients", ids.iter().filter(|_| is_ignored));
     // Services and safe search do not depend on `filtering_enabled` there.

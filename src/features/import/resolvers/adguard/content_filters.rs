@@ -56,7 +56,7 @@ impl Filters {
     pub(super) fn add(&self, group: Option<&str>, imported: &mut Imported) {
         let requests = self.searches.iter().chain(&self.services).cloned();
         let (option, whose) = (imported.report.current, group.unwrap_or("all clients"));
-        let mut note = |reason: &str| imported.report.note_part(format!("the schedule of {whose}"), reason);
+        let mut note = |reason: &str| imported.report.lose_part(format!("the schedule of {whose}"), reason);
         match (self.time_zone.as_deref().filter(|_| !self.services.is_empty()), imported.settings.values.get(TIME_ZONE))
         {
             (Some("Local"), _) => note("it is in the old machine's time zone; check resolver.time-zone"),

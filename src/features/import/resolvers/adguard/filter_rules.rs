@@ -74,16 +74,16 @@ fn rule(line: &str, clients: &[Client], rewritten: &BTreeSet<Name>, imported: &m
             (kind @ ("client" | "ctag"), values) if limit.is_none() => limit = Some((kind, values)),
             ("dnsrewrite", value) if !is_exception => answer = Some(value),
             ("denyallow" | "dnsrewrite", _) if fits_list => {
-                return imported.report.note(
+                return imported.report.lose(
                     "only a list can have this modifier; put the rule into a file, and run `grapevine \
                      blocklist add NAME /PATH`",
                 );
             }
             _ if answer.is_some() => {
-                return imported.report.note("the rewrite has a comma or another modifier; use `grapevine local add`");
+                return imported.report.lose("the rewrite has a comma or another modifier; use `grapevine local add`");
             }
             (name, _) => {
-                return imported.report.note(format!(
+                return imported.report.lose(format!(
                     "rules have no modifier ${name} here; `grapevine block` and `allow` apply to all record types"
                 ));
             }
@@ -157,7 +157,7 @@ fn devices(kind: &str, values: &str, clients: &[Client], imported: &mut Imported
         if value.starts_with('~') {
             imported
                 .report
-                .note("a rule cannot exclude clients; add it for all, and the opposite rule with --device for these");
+                .lose("a rule cannot exclude clients; add it for all, and the opposite rule with --device for these");
             return Vec::new();
         }
         let value = value.trim_matches(['"', '\'']).replace('\\', "");
@@ -168,12 +168,12 @@ fn devices(kind: &str, values: &str, clients: &[Client], imported: &mut Imported
         );
         for network in found.iter().filter(|id| id.contains('/')).filter_map(|id| network(id)) {
             for Client { name, .. } in clients.iter().filter(|it| !is_meant(it) && it.overlaps(network)) {
-                imported.report.note(format!("here it also applies to {name}; add the opposite rule with --device"));
+                imported.report.lose(format!("here it also applies to {name}; add the opposite rule with --device"));
             }
         }
         found.extend(network(&value).map(|_| value.clone()));
         if found.is_empty() {
-            imported.report.note(
+            imported.report.lose(
                 "no filtered client with an address matches; \
                  add the rule with `grapevine block --device` or `allow --device`",
             );
@@ -202,11 +202,11 @@ fn rewrite(text: &str, pattern: &Pattern, data: &str, is_for_all: bool, imported
     match pattern {
         _ if !is_for_all => imported
             .report
-            .note("a rewrite for some clients needs a view: `grapevine view add`, then `grapevine local add --view`"),
+            .lose("a rewrite for some clients needs a view: `grapevine view add`, then `grapevine local add --view`"),
         Pattern::Exact(name) => imported.answer(&name.to_string(), data),
         Pattern::Domain(name) => imported.domain(name, data, None),
         Pattern::Expression(..) if bare.trim_start_matches("*.").contains(['*', '/']) || !bare.contains('.') => {
-            imported.report.note("a local name is a name or *.DOMAIN; add those with `grapevine local add`")
+            imported.report.lose("a local name is a name or *.DOMAIN; add those with `grapevine local add`")
         }
         Pattern::Expression(..) if bare.starts_with("*.") => imported.answer(bare, data),
         Pattern::Expression(..) => {

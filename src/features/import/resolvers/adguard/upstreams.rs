@@ -18,7 +18,7 @@ pub(super) fn import(tree: &mut OptionTree, includes: &mut Includes, imported: &
         let files = includes.read(&path, &|_| false, &mut imported.report);
         lines = files.iter().flat_map(|file| file.text.lines()).map(|line| line.trim().to_owned()).collect();
         if files.is_empty() {
-            imported.report.note_part(path, "it overrides dns.upstream_dns, so no upstream is imported without it");
+            imported.report.lose_part(path, "it overrides dns.upstream_dns, so no upstream is imported without it");
         }
     } else if lines.is_empty() {
         imported.default_upstream(DEFAULT);
@@ -95,7 +95,7 @@ fn upstream(text: &str, imported: &mut Imported) -> Option<String> {
         _ => {
             imported
                 .report
-                .note("DNSCrypt and DNS stamps are not supported; add the provider's tls:// or https:// address");
+                .lose("DNSCrypt and DNS stamps are not supported; add the provider's tls:// or https:// address");
             return None;
         }
     };

@@ -44,7 +44,7 @@ impl Domains {
             ("address", "") => Some(Action::Denied),
             ("address", "#") => Some(Action::Null),
             ("address", _) => {
-                target.parse().map(Action::Address).map_err(|_| imported.report.note("its address is invalid")).ok()
+                target.parse().map(Action::Address).map_err(|_| imported.report.lose("its address is invalid")).ok()
             }
             ("rev-server", _) => {
                 self.reverse(line.part(0), line.part(1), imported);
@@ -66,7 +66,7 @@ impl Domains {
 
     fn reverse(&mut self, clients: &str, target: &str, imported: &mut Imported) {
         match (network(clients), server(target, imported)) {
-            (None, _) => imported.report.note("its network is invalid"),
+            (None, _) => imported.report.lose("its network is invalid"),
             (Some(network), Some(Action::Server(upstream))) => imported.route(&network.trunc(), [upstream]),
             (Some(network), Some(action)) => {
                 reverse_zones(network).iter().for_each(|zone| self.add(&zone.to_string(), action.clone(), imported))
@@ -83,7 +83,7 @@ impl Domains {
             ("." | "#" | "*", Action::Server(upstream)) => imported.add_to("resolver.upstreams", [upstream]),
             ("", Action::Server(upstream)) => imported.add_to("resolver.single-label", [upstream]),
             ("", Action::Local | Action::Denied) => imported.set("resolver.domain-needed", true),
-            ("" | "." | "#" | "*", _) => imported.report.note(NO_CATCH_ALL),
+            ("" | "." | "#" | "*", _) => imported.report.lose(NO_CATCH_ALL),
             (_, action) => {
                 let bare = domain.trim_start_matches('*').trim_start_matches('.');
                 let Some(name) = imported.domain_name(bare).filter(|it| !it.is_root()) else { return };

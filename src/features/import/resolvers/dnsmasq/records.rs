@@ -54,7 +54,7 @@ impl Records {
             }
             "ptr-record" => format!("PTR {}", escaped(line.part(1))),
             "mx-host" if or(1, &self.mx_target).is_empty() => {
-                imported.report.note("its target is the old machine's host name; add it with `grapevine local add`");
+                imported.report.lose("its target is the old machine's host name; add it with `grapevine local add`");
                 return true;
             }
             "mx-host" => format!("MX {} {}", or(2, "1"), or(1, &self.mx_target)),
@@ -97,7 +97,7 @@ impl Records {
             ("host-record", names @ [_, ..]) if !addresses.is_empty() => {
                 addresses.iter().for_each(|address| imported.machine(*address, names, ttl))
             }
-            _ => imported.report.note("the record is incomplete; add it with `grapevine local add`"),
+            _ => imported.report.lose("the record is incomplete; add it with `grapevine local add`"),
         }
     }
 
@@ -109,8 +109,8 @@ impl Records {
             let (first, names) = (words.next(), Vec::from_iter(words.filter(|name| !is_usual(name))));
             match first.map(str::parse::<IpAddr>) {
                 None => {}
-                Some(Err(_)) => imported.report.note_part(line, "a line of a hosts file begins with an address"),
-                Some(Ok(_)) if first == Some("127.0.1.1") => imported.report.note_part(
+                Some(Err(_)) => imported.report.lose_part(line, "a line of a hosts file begins with an address"),
+                Some(Ok(_)) if first == Some("127.0.1.1") => imported.report.lose_part(
                     line,
                     "it is the old machine's own name; add its real address with `grapevine local add`",
                 ),

@@ -43,7 +43,7 @@ impl Lines {
             let id = report.begin(&key, Some(format!("{}:{number}", file.name)), text.trim());
             match key.as_str() {
                 "conf-file" | "conf-dir" | "servers-file" if self.depth == MAX_DEPTH => {
-                    report.note("the includes are nested too deeply")
+                    report.lose("the includes are nested too deeply")
                 }
                 "conf-file" | "conf-dir" | "servers-file" => {
                     self.depth += 1;
@@ -65,7 +65,7 @@ impl Lines {
         let files = includes.read(&directory, &|name| passes(name, &filters), &mut failures);
         if failures.has_notes() {
             report.begin_key("dnsmasq.d");
-            report.note(
+            report.lose(
                 "Debian's service reads this directory, but not all of its files can be read; check their permissions",
             );
         }

@@ -71,7 +71,7 @@ impl Backup {
                 Some(member) => sets.entry(groups).or_default().push(member),
                 None => imported
                     .report
-                    .note("a group has devices, addresses and networks; add the client with `grapevine group add`"),
+                    .lose("a group has devices, addresses and networks; add the client with `grapevine group add`"),
             }
         }
         let titles = BTreeMap::from_iter(
@@ -136,7 +136,7 @@ fn list(row: &Row, is_common: bool, groups: Vec<String>, imported: &mut Imported
 fn rule(row: &Row, is_common: bool, groups: Vec<String>, imported: &mut Imported) {
     let (domain, kind) = (text(row, "domain"), number(row, "type").unwrap_or_default());
     if domain.contains(';') {
-        return imported.report.note(
+        return imported.report.lose(
             "rules have no options here; `grapevine local add` replaces ;reply, and resolver.no-ipv6 filters AAAA",
         );
     }

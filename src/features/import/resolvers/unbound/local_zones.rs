@@ -34,7 +34,7 @@ pub(super) fn import(server: &Clause, imported: &mut Imported) {
         imported.report.at(statement.id);
         match (imported.domain_name(statement.value(0)), statement.value(1)) {
             (None, _) => {}
-            (Some(name), _) if name.is_root() => imported.report.note(NO_CATCH_ALL),
+            (Some(name), _) if name.is_root() => imported.report.lose(NO_CATCH_ALL),
             (Some(name), "nodefault") => {
                 note_unrouted(&name, imported);
                 opened.insert(name);
@@ -85,7 +85,7 @@ fn add_record(statement: &Statement, zones: &LocalZones<'_>, imported: &mut Impo
             (imported.domain_name(owner), format!("{} {data}", rtype.to_ascii_uppercase()))
         }
         (_, Ok(address), _) => (reverse_zones(address.into()).pop(), format!("PTR {data}")),
-        _ => return imported.report.note("its address is invalid"),
+        _ => return imported.report.lose("its address is invalid"),
     };
     let Some(name) = name else { return };
     match zones.kind_at(&name) {
@@ -135,7 +135,7 @@ fn add_zone(name: &Name, kind: &str, imported: &mut Imported) {
                 .report
                 .note("its names are blocked with the response in resolver.blocked, which can be set to refused");
         }
-        _ => imported.report.note("there is no such type of zone here; use `grapevine block` or `grapevine local`"),
+        _ => imported.report.lose("there is no such type of zone here; use `grapevine block` or `grapevine local`"),
     }
 }
 

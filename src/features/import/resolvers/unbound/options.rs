@@ -25,6 +25,7 @@ pub(super) const OTHERS: OptionTable = OptionTable {
          secret-seed redis-* cachedb-* ipsecmod-* max-client-subnet-* min-client-subnet-* max-ecs-tree-size-* \
          client-subnet-opcode edns-client-string-opcode nat64-prefix stub-prime rpz-log* rpz-signal-nxdomain-ra \
          for-downstream",
+    losses: "interface-action access-control-view interface-view access-control-tag* local-zone-tag local-zone-override response-ip* python-script dynlib-file rpz* zonefile",
     reported: &[
         ("harden-algo-downgrade qname-minimisation-strict", "nodes accept the answers that this option rejects"),
         ("port=53 interface ip-address", OWN_LISTENERS),

@@ -62,7 +62,7 @@ impl Clauses {
 
     fn add_file(&mut self, file: &ConfigFile, includes: &mut Includes, report: &mut Report) {
         if self.open.len() > MAX_DEPTH || self.open.contains(&file.name) {
-            return report.note("the includes form a cycle, or are nested too deeply");
+            return report.lose("the includes form a cycle, or are nested too deeply");
         }
         self.open.push(file.name.clone());
         for (line, key, values) in statements(&file.text) {
