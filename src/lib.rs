@@ -11,8 +11,8 @@ pub use grapevine_core::{
 };
 pub use grapevine_shell::{
     account, address_holder, admission, allocator, audit, certificate, files, gossip, host, late_address, metrics,
-    named_file, netlink, pace, ports, private_file, query_store, recursion, resolver, route_announcer, secret_files,
-    serve, store, tls_provider, tls_server_provider,
+    named_file, netlink, pace, ports, private_file, query_store, recursion, resolv_conf, resolver, route_announcer,
+    secret_files, serve, store, tls_provider, tls_server_provider,
 };
 
 pub mod admin;

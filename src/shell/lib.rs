@@ -30,6 +30,7 @@ pub mod ports;
 pub mod private_file;
 pub mod query_store;
 pub mod recursion;
+pub mod resolv_conf;
 pub mod resolver;
 pub mod route_announcer;
 pub mod secret_files;

@@ -12,7 +12,8 @@ use futures_util::future::BoxFuture;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, timeout};
 
-use super::discovery::{Discovery, link_with};
+use super::address_family::{OtherFamily, Reaction};
+use super::discovery::{Discovery, LanPlace};
 use super::endpoint::{Binding, Endpoint, EndpointError};
 use super::network::or_never;
 use super::own_address::{AddressChoice, OwnAddress};
@@ -64,8 +65,9 @@ pub struct Locator {
     own: Option<IpAddr>,
     advertised: SocketAddr,
     binding: Arc<Binding>,
-    /// The group that the node has joined, with the address and the interface.
-    discovery: Option<(Discovery, (IpAddr, u32))>,
+    /// The groups that the node has joined.
+    discovery: Option<(Discovery, LanPlace)>,
+    other_family: OtherFamily,
     /// The index of [`LocatorSettings::lan`], once a member was discovered there.
     remembered: Option<u32>,
     /// Why there is no address to advertise.
@@ -152,6 +154,7 @@ impl Locator {
             advertised,
             binding,
             discovery: None,
+            other_family: OtherFamily::default(),
             remembered: None,
             problem: None,
             warnings: BTreeSet::new(),
@@ -190,11 +193,10 @@ impl Locator {
                 }
                 found = or_never(self.discovery.as_mut().map(|(it, _)| it.receive(&sealer))) => {
                     if let Some(address) = found {
-                        if address != self.advertised {
-                            self.settings.members = vec![address.ip()];
-                            self.remember_lan();
+                        self.note_discovered(address, &mut sealer).await;
+                        if self.can_reach(address) {
+                            let _ = node.send(Event::Discovered(address)).await;
                         }
-                        let _ = node.send(Event::Discovered(address)).await;
                     }
                     continue;
                 }
@@ -205,6 +207,7 @@ impl Locator {
                 (pause, resolve_at) = (LOOK_EVERY / 2, Instant::now());
                 events.push(Event::Moved(self.advertised));
                 self.warnings.clear();
+                self.other_family = OtherFamily::default();
             }
             if std::mem::replace(&mut problem, self.problem.clone()) != self.problem {
                 events.push(Event::AddressProblem(self.problem.clone()));
@@ -262,12 +265,38 @@ impl Locator {
         self.advertised != before
     }
 
+    /// Lets the next choice of the own address follow a discovered node.
+    async fn note_discovered(&mut self, address: SocketAddr, sealer: &mut Sealer) {
+        let own = self.advertised.ip();
+        let reaction = match address.is_ipv4() == own.is_ipv4() {
+            true => Reaction::Follow,
+            false => self.other_family.hear(own, &self.settings.members, Instant::now()),
+        };
+        match reaction {
+            Reaction::Follow if address != self.advertised => {
+                self.settings.members = vec![address.ip()];
+                self.remember_lan();
+            }
+            Reaction::Announce => self.announce(sealer).await,
+            Reaction::Stay => {
+                self.warn(format!("the node at {address} cannot join until it has an IPv4 gossip address"))
+            }
+            Reaction::Follow | Reaction::Wait => {}
+        }
+    }
+
+    /// An IPv6 wildcard covers both families.
+    fn can_reach(&self, address: SocketAddr) -> bool {
+        let bound = self.binding.address();
+        bound.is_ipv4() == address.is_ipv4() || bound.is_ipv6() && bound.ip().is_unspecified()
+    }
+
     fn join_group(&mut self) {
-        let place = self.own.filter(|_| self.settings.discover).and_then(|own| Some((own, link_with(own)?)));
-        if let Some(place @ (own, link)) =
+        let place = self.own.filter(|_| self.settings.discover).and_then(LanPlace::of);
+        if let Some(place @ LanPlace { own, .. }) =
             place.filter(|place| self.discovery.as_ref().is_none_or(|(_, it)| it != place))
         {
-            match Discovery::open(own, link) {
+            match Discovery::open(place) {
                 Ok(discovery) => self.discovery = Some((discovery, place)),
                 Err(error) => {
                     self.warn(format!("LAN discovery does not work at {own}: {error}; name a seed with --join"))
@@ -277,7 +306,7 @@ impl Locator {
     }
 
     fn remember_lan(&mut self) {
-        let index = self.discovery.as_ref().map(|(_, (_, link))| *link);
+        let index = self.discovery.as_ref().map(|(_, place)| place.link);
         if std::mem::replace(&mut self.remembered, index) != index
             && let Some(link) = crate::netlink::interfaces().into_iter().flatten().find(|it| Some(it.index) == index)
             && self.settings.lan.replace(link.name.clone()).as_ref() != Some(&link.name)
@@ -289,7 +318,7 @@ impl Locator {
     }
 
     async fn announce(&mut self, sealer: &mut Sealer) {
-        let Some((discovery, (own, _))) = &self.discovery else { return };
+        let Some((discovery, LanPlace { own, .. })) = &self.discovery else { return };
         if let Err(error) = discovery.announce(sealer, self.advertised).await {
             self.warn(format!("LAN discovery does not work at {own}: {error}; name a seed with --join"));
         }

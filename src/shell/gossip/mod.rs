@@ -4,8 +4,9 @@
 //! Both use the same keyring and include the cluster's name, so nothing from outside reaches the core. This module
 //! decides nothing: the core chooses what to send and how to handle what arrives.
 //!
-//! `locator` finds this node's address and the other nodes, with `own_address`, `seeds` and `discovery`.
+//! `locator` finds this node's address and the other nodes, with `own_address`, `address_family`, `seeds` and `discovery`.
 
+mod address_family;
 mod datagram;
 mod discovery;
 mod driver;

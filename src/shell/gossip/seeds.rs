@@ -8,8 +8,11 @@ use domain::base::iana::Rcode;
 use domain::base::{Name, Rtype};
 use domain::rdata::Srv;
 use domain::resolv::StubResolver;
+use domain::resolv::stub::conf::{ResolvConf, ServerConf, Transport};
 use futures_util::future::join_all;
 use tokio::net::lookup_host;
+
+use crate::resolv_conf::SystemResolver;
 
 /// The most addresses of one name. One live member is enough.
 const MAX_ADDRESSES: usize = 64;
@@ -48,12 +51,13 @@ async fn resolve(name: &str) -> io::Result<BTreeSet<SocketAddr>> {
 
 /// The targets of the SRV records with their ports, by the resolvers and the search domains in `/etc/resolv.conf`.
 async fn targets(service: &str) -> io::Result<Vec<String>> {
-    let resolver = StubResolver::new();
-    let domains = resolver.options().search.as_slice().iter().filter(|it| !it.is_root() && !service.ends_with('.'));
+    let system = SystemResolver::read();
+    let resolver = stub_resolver(&system);
+    let domains = system.search.iter().filter(|domain| *domain != "." && !service.ends_with('.'));
     let names = Vec::from_iter(domains.map(|domain| format!("{service}.{domain}")));
     let mut failure = io::Error::other("it has no SRV records");
     for name in [service].into_iter().chain(names.iter().map(String::as_str)) {
-        let name: Name<Vec<u8>> = name.parse().map_err(io::Error::other)?;
+        let Ok(name) = name.parse::<Name<Vec<u8>>>() else { continue };
         let Ok(response) = resolver.query((name, Rtype::SRV)).await.map_err(|error| failure = error) else { continue };
         if ![Rcode::NOERROR, Rcode::NXDOMAIN].contains(&response.header().rcode()) {
             failure = io::Error::other(format!("the resolver responded with {}", response.header().rcode()));
@@ -67,6 +71,17 @@ async fn targets(service: &str) -> io::Result<Vec<String>> {
         }
     }
     Err(failure)
+}
+
+/// The library's own parser would stop at the first line that it does not understand.
+fn stub_resolver(system: &SystemResolver) -> StubResolver {
+    let mut conf = ResolvConf::new();
+    conf.servers.extend(system.servers.iter().map(|server| ServerConf::new(*server, Transport::UdpTcp)));
+    for option in &system.options {
+        let _ = conf.parse(&mut format!("options {option}").as_bytes());
+    }
+    conf.finalize();
+    StubResolver::from_conf(conf)
 }
 
 #[cfg(test)]

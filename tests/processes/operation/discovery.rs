@@ -23,7 +23,8 @@ struct Lan {
 impl Lan {
     fn new() -> Lan {
         let lan = Lan { net: Net::new(CLIENT + 1), scene: Scene::new() };
-        let resolver = format!("nameserver {}\nsearch internal\n", address(CLIENT, 0).ip());
+        let resolver =
+            format!("lookup file bind\nnameserver {} # the client\nsearch internal\n", address(CLIENT, 0).ip());
         fs::write(lan.scene.path("resolv.conf"), resolver).expect("the directory is ours");
         lan.net.enter(CLIENT);
         lan
@@ -183,6 +184,31 @@ fn discovery_waits_for_a_network_works_over_ipv6_and_ignores_strangers() {
     assert_eq!(gossip(&nodes[0]), address_v6(0, 7946).to_string());
     assert_eq!(strangers.each_ref().map(gossip), [7950, 7960].map(|port| address_v6(CLIENT, port).to_string()));
     assert!(strangers.iter().all(|node| node.members().len() == 1 && node.zone(ORIGIN).is_none()));
+}
+
+#[test]
+#[ignore = "needs root: makes network namespaces"]
+fn nodes_that_start_in_different_address_families_meet_on_ipv4() {
+    let lan = Lan::new();
+    lan.net.ip(1, "-4 addr flush dev eth");
+    lan.net.ip(2, "-6 addr flush dev eth scope global");
+    let mut nodes = lan.nodes(&["--discover"]);
+    nodes.iter_mut().for_each(Node::start);
+    assert_eq!(gossip(&nodes[1]), address_v6(1, 7946).to_string());
+    lan.renumber(1, 2);
+    await_cluster(&nodes);
+    assert!((0..CLIENT).all(|index| gossip(&nodes[index]) == address(index, 7946).to_string()));
+}
+
+#[test]
+#[ignore = "needs root: makes network namespaces"]
+fn a_dual_stack_node_follows_one_that_has_only_ipv6() {
+    let lan = Lan::new();
+    lan.net.ip(2, "-4 addr flush dev eth");
+    let mut nodes = lan.nodes(&["--discover"]).split_off(1);
+    nodes.iter_mut().for_each(Node::start);
+    await_cluster(&nodes);
+    assert_eq!(gossip(&nodes[0]), address_v6(1, 7946).to_string());
 }
 
 #[test]
