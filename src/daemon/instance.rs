@@ -21,7 +21,7 @@ use crate::features::encryption::NodeKeys;
 use crate::features::resolver::start_validation;
 use crate::features::settings::SharedSettings;
 use crate::gossip::{OwnAddress, Secrets, SystemClock};
-use crate::host::{random, wall_ms};
+use crate::host::{random, send_from, wall_ms};
 use crate::membership::{Settings, process_id};
 use crate::metrics::Metrics;
 use crate::node::{Node, NodeConfig, WAITING_BYTES};
@@ -95,6 +95,7 @@ impl Instance {
         let cluster_values = ValuesToUse::all(zones.load().state().decisions().settings().values());
         let (config, refused) = config.with_cluster(&cluster_values.values)?;
         let settings = SettingsInUse::new(config.clone(), &cluster_values, &refused);
+        send_from(&config.dns.listen);
 
         let mut parts = Parts::default();
         parts.provide(metrics.clone()).provide(secrets).provide(sealer).provide(zones).provide(signer);

@@ -273,7 +273,10 @@ impl Notifier {
 
     fn exchange(&mut self, recipient: Recipient, message: Vec<u8>, sent: Duration, is_check: bool) {
         let settings = self.settings.borrow().clone();
-        let Some(source) = settings.source_for(recipient.secondary.ip()) else { return };
+        let Some(first) = settings.source_for(recipient.secondary.ip()) else { return };
+        // A secondary in one of the node's networks knows it by its address there.
+        let on_link = crate::host::source_for(recipient.secondary.ip()).filter(|source| source.is_on_link);
+        let source = on_link.map_or(first, |source| source.ip);
         let message = match &recipient.key {
             // `status` reports a missing key.
             Some(key) => {

@@ -22,7 +22,7 @@ use super::incoming_zone::{IncomingError, IncomingZone, Received};
 use super::notify_message::{exchange, serial_in};
 use crate::access::TsigKey;
 use crate::cluster::Cluster;
-use crate::host::{AnyStream, connect, unix_time};
+use crate::host::{AnyStream, bound_source, connect, seen_by, unix_time};
 use crate::pace::next_poll;
 use crate::update::read_record;
 use crate::zone::{Name, RecordType, Zone, serial_gt};
@@ -127,6 +127,15 @@ impl Primary<'_> {
         }
     }
 
+    /// The text of an error. If an ACL or a firewall can be its cause, it includes the address that they have to permit.
+    pub(super) fn describe(&self, error: &TransferError) -> String {
+        let is_denied = matches!(error, TransferError::Refused(Rcode::REFUSED | Rcode::NOTAUTH)) || error.is_timeout();
+        match seen_by(self.address).filter(|_| is_denied) {
+            Some(source) => format!("{error} (requested from {source})"),
+            None => error.to_string(),
+        }
+    }
+
     async fn ixfr_or_axfr(&self, origin: &Name, served: Option<&Zone>) -> Result<Option<Received>, TransferError> {
         let attempt = |rtype| async move {
             timeout(TOTAL_TIME, self.attempt(origin, served, rtype)).await.unwrap_or(Err(TransferError::Silent))
@@ -152,7 +161,8 @@ impl Primary<'_> {
         let (query, signature) = self.query(origin, None, Rtype::SOA).ok()?;
         let any: IpAddr =
             if self.address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
-        let answer = async { Ok(exchange(any, self.address, &query).await?) };
+        let source = bound_source(self.address.ip()).unwrap_or(any);
+        let answer = async { Ok(exchange(source, self.address, &query).await?) };
         let answer = self.timeouts.guard((self.address, Transport::Udp), answer).await.ok()?;
         let mut answer = Message::from_octets(answer).ok()?;
         if let Some(mut signature) = signature {

@@ -93,7 +93,7 @@ impl Refresher {
             {
                 continue;
             }
-            let transferred = primary.transfer(origin, known).await.map_err(|error| error.to_string());
+            let transferred = primary.transfer(origin, known).await.map_err(|error| primary.describe(&error));
             let checked = transferred.and_then(|received| {
                 let catalog = received.as_ref().filter(|_| mirror.is_catalog);
                 catalog.and_then(|it| catalog_defect(&it.zone)).map_or(Ok(received), Err)

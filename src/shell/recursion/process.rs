@@ -87,6 +87,9 @@ fn start(settings: &EngineSettings) -> Result<Unbound, StartError> {
         unbound.set(option, value)?;
     }
     unbound.set(c"cache-max-ttl:", &settings.max_ttl.to_string())?;
+    for source in &settings.sources {
+        unbound.set(c"outgoing-interface:", &source.to_string())?;
+    }
     for network in forbidden_networks(&settings.root_servers) {
         unbound.set(c"do-not-query-address:", network)?;
     }

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::io::{self, ErrorKind, IoSlice};
 use std::mem::MaybeUninit;
+use std::net::IpAddr;
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream as StdStream;
 use std::os::unix::process::CommandExt;
@@ -25,7 +26,7 @@ use tokio::time::{Instant, timeout};
 use super::engine_error::EngineError;
 use super::key_file;
 use super::link::Link;
-use super::root_servers::RootServers;
+use super::root_servers::{RootServers, source_addresses};
 use super::settings::{EngineSettings, LONGEST};
 
 /// The argument that makes this program the child.
@@ -51,6 +52,8 @@ pub struct RootEngine {
 #[derive(Debug, Default)]
 struct EngineState {
     running: Option<EngineProcess>,
+    /// The source addresses of that child. It is replaced when they change.
+    sources: Vec<IpAddr>,
     /// The last failure to start, with its time.
     failure: Option<(Instant, EngineError)>,
 }
@@ -101,8 +104,9 @@ impl RootEngine {
     /// The connection of this runtime to the running child, or to a new one.
     async fn connect(&self) -> Result<(Arc<Link>, Arc<RunningChild>), EngineError> {
         let mut state = self.state.lock().await;
-        if self.is_flushed.swap(false, Ordering::Relaxed) {
-            state.running = None;
+        let sources = source_addresses(&self.settings.root_servers);
+        if self.is_flushed.swap(false, Ordering::Relaxed) || state.sources != sources {
+            (state.running, state.sources) = (None, sources);
         }
         match state.running.as_mut().map(EngineProcess::link) {
             Some(Ok(link)) => return Ok(link),
@@ -117,7 +121,8 @@ impl RootEngine {
         if let Some((_, error)) = state.failure.as_ref().filter(|(at, _)| at.elapsed() < RETRY) {
             return Err(error.clone());
         }
-        let started = timeout(START_TIME, EngineProcess::start(&self.settings)).await;
+        let settings = EngineSettings { sources: state.sources.clone(), ..self.settings.clone() };
+        let started = timeout(START_TIME, EngineProcess::start(&settings)).await;
         let started = started.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
         match started.map_err(|error| unavailable(&error)) {
             Ok(process) => {

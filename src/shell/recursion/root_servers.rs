@@ -7,12 +7,11 @@ use std::time::Duration;
 use domain::base::iana::Rtype;
 use domain::base::{Message, MessageBuilder, Name};
 use futures_util::future::select_ok;
-use tokio::net::UdpSocket;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
 use super::engine_error::EngineError;
-use crate::host::random;
+use crate::host::{bound_source, connect_udp, random};
 
 /// Some servers of the public root zone: k, l and m.
 const PUBLIC: [IpAddr; 5] = [
@@ -61,11 +60,18 @@ impl RootServers {
     }
 }
 
+/// The addresses from which the root servers are queried, one for each family. Empty if the kernel chooses both.
+pub(super) fn source_addresses(private: &[IpAddr]) -> Vec<IpAddr> {
+    let any: [IpAddr; 2] = [Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()];
+    let servers = if private.is_empty() { &PUBLIC } else { private };
+    let source = |any: IpAddr| bound_source(*servers.iter().find(|server| server.is_ipv4() == any.is_ipv4())?);
+    let sources = any.map(|any| source(any).unwrap_or(any));
+    if sources == any { Vec::new() } else { sources.into() }
+}
+
 /// Queries a server for the root zone's SOA record. Returns what it says.
 async fn ask(server: IpAddr) -> Option<Vec<u8>> {
-    let own: IpAddr = if server.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
-    let socket = UdpSocket::bind((own, 0)).await.ok()?;
-    socket.connect((server, 53)).await.ok()?;
+    let socket = connect_udp((server, 53).into()).ok()?;
     let mut query = MessageBuilder::new_vec();
     query.header_mut().set_id(random());
     let mut query = query.question();

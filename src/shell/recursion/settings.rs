@@ -20,4 +20,6 @@ pub struct EngineSettings {
     pub root_servers: Vec<IpAddr>,
     /// The longest time in seconds for which the library caches a record.
     pub max_ttl: u32,
+    /// The source addresses of queries. The engine sets them for each child.
+    pub sources: Vec<IpAddr>,
 }

@@ -92,7 +92,10 @@ fn reachable<'a>(
         Some(IpAddr::V6(ip)) => return (Vec::new(), vec![ip]),
         None => {}
     }
-    let networks = Vec::from_iter(links().unwrap_or_default().into_iter().flat_map(|link| link.networks));
+    let mut links = links().unwrap_or_default();
+    // Clients keep the hints for longer than a temporary address may last.
+    links.iter_mut().for_each(|link| link.networks.retain(|it| !link.transient.contains(&it.addr())));
+    let networks = Vec::from_iter(links.into_iter().flat_map(|link| link.networks));
     let mut all = BTreeSet::new();
     for ip in listeners.map(SocketAddr::ip) {
         if ip.is_unspecified() {

@@ -27,6 +27,8 @@ pub(super) enum Fault {
     HandshakeFails(String),
     #[error("does not speak TLS on this port")]
     NoTls,
+    #[error("does not speak HTTP on this port; DoT needs tls://")]
+    NoHttp,
     #[error("its certificate is for another name")]
     OtherName,
     #[error("its certificate has expired")]
@@ -39,8 +41,8 @@ pub(super) enum Fault {
     HttpStatus(u16),
     #[error("its answers are malformed")]
     Malformed,
-    #[error("does not offer recursion, and refers to other servers")]
-    Referral,
+    #[error("does not offer recursion, and refers to the name servers of {0}")]
+    Referral(Box<str>),
     #[error("answers {0} to everything")]
     Unusable(Rcode),
     #[error("answers SERVFAIL to everything: {0}")]
@@ -56,10 +58,10 @@ pub(super) enum Fault {
 impl Fault {
     /// Whether the upstream declines the query, as a server for only some names does.
     pub(super) fn is_refusal(&self) -> bool {
-        matches!(self, Fault::Referral | Fault::Unusable(Rcode::REFUSED))
+        matches!(self, Fault::Referral(_) | Fault::Unusable(Rcode::REFUSED))
     }
 
-    /// Whether its answer has failed validation on this node.
+    /// Whether the upstream's answer has failed validation on this node.
     pub(super) fn is_bogus(&self) -> bool {
         matches!(self, Fault::Bogus | Fault::Unsigned)
     }
@@ -67,7 +69,7 @@ impl Fault {
     /// Whether the fault lies with the upstream itself. Other faults can be specific to the queried name.
     pub(super) fn is_certain(&self) -> bool {
         use Fault::{Explained, Malformed, Referral, Silent, Unusable};
-        !matches!(self, Silent | Malformed | Referral | Unusable(_) | Explained(_)) && !self.is_bogus()
+        !matches!(self, Silent | Malformed | Referral(_) | Unusable(_) | Explained(_)) && !self.is_bogus()
     }
 
     fn of_tls(error: &rustls::Error) -> Fault {

@@ -18,12 +18,15 @@ pub(super) fn is_answer(rcode: Rcode) -> bool {
     matches!(rcode, Rcode::NOERROR | Rcode::NXDOMAIN)
 }
 
-/// Whether a response only names other servers, because its server does not recurse (RFC 2308 §2.2).
-pub(super) fn is_referral(message: &Message<Bytes>) -> bool {
+/// The delegated zone, if a response only names its servers, because the sender does not recurse (RFC 2308 §2.2).
+pub(super) fn referred_zone(message: &Message<Bytes>) -> Option<Box<str>> {
     let header = message.header();
-    let has = |rtype| has_type(message.for_slice().authority(), rtype);
     let is_empty = header.rcode() == Rcode::NOERROR && message.header_counts().ancount() == 0;
-    is_empty && !header.ra() && !header.aa() && has(Rtype::NS) && !has(Rtype::SOA)
+    if !is_empty || header.ra() || header.aa() || has_type(message.for_slice().authority(), Rtype::SOA) {
+        return None;
+    }
+    let zone = message.for_slice().authority().ok()?.flatten().find(|record| record.rtype() == Rtype::NS)?.owner();
+    Some(if zone.is_root() { "the root zone".into() } else { zone.to_string().to_ascii_lowercase().into() })
 }
 
 /// Whether a section has a record of this type.

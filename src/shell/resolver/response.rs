@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::addresses::Addresses;
 use super::chain::AliasChain;
-use super::settings::ResolverSettings;
+use super::settings::{MAX_TTL, ResolverSettings};
 
 use super::local::deny;
 use super::message_records::{addresses, answer_to, is_answer, records};
@@ -32,8 +32,6 @@ use crate::querylog::{AnswerSource, Modification};
 use crate::resolution::{CachedAnswer, SharedAnswer};
 use crate::zone::{Name as ZoneName, RecordType};
 
-/// The longest time for which an answer is used (RFC 8767 §4 recommends to cap TTLs).
-pub(super) const MAX_TTL: Duration = Duration::from_secs(24 * 3600);
 /// The longest time for which the absence of a name or of data is remembered (RFC 2308 §5 recommends one to three hours).
 pub(super) const MAX_ABSENCE: Duration = Duration::from_secs(3600);
 /// How long a failure is remembered, so that repeated queries do not overload the upstreams (RFC 9520 §3.2).
@@ -103,6 +101,9 @@ impl Answer {
     /// The answer in an upstream's reply. `None` if that is malformed.
     pub(super) fn new(reply: &UpstreamReply, name: &[u8]) -> Option<Answer> {
         let upstream = Some(Arc::clone(&reply.upstream));
+        if let Some(fault) = &reply.rejection {
+            return Some(Answer::unreachable_because(Some(format!("the upstream resolver: {fault}"))));
+        }
         if let Some((_, error)) = &reply.invalid {
             return Some(Answer { upstream, ..Answer::failure(Rcode::SERVFAIL, error.clone()) });
         }

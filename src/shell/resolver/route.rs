@@ -155,7 +155,8 @@ impl Upstreams {
                 && !fallback.iter().all(|upstream| upstream.validates());
             let limit = if is_downgrade { time } else { FALLBACK_AFTER.min(time / 2) };
             reply = self.ask_among(main, query, false, limit, metrics).await;
-            let concerns_upstreams = |fault: Fault| fault.is_refusal() || fault.is_bogus() && all_fail(main);
+            let concerns_upstreams =
+                |fault: Fault| fault.is_refusal() || fault == Fault::Malformed || fault.is_bogus() && all_fail(main);
             if reply.as_ref().is_some_and(|reply| !reply.fault().is_some_and(concerns_upstreams)) {
                 return reply;
             }
@@ -246,6 +247,7 @@ impl Upstreams {
                     let others = preferred.iter().filter(|it| !Arc::ptr_eq(it, &upstream));
                     join_all(Vec::from_iter(others.map(|it| it.await_verdict()))).await;
                 }
+                Some(reply) if reply.rejection.is_some() => last = last.or(Some(reply)),
                 reply if !last.as_ref().is_some_and(UpstreamReply::is_bogus) => last = reply.or(last),
                 _ => {}
             }

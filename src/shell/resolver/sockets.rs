@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::io;
 use std::mem::MaybeUninit;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::os::fd::OwnedFd;
 
 use parking_lot::Mutex;
@@ -17,6 +17,7 @@ use tokio::io::unix::AsyncFd;
 use tokio::runtime::{self, Handle};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
+use crate::host::bound_source;
 use crate::watched::watch_to_read;
 
 /// The most idle sockets. Each query takes one and returns one, so a few for each thread are enough.
@@ -39,6 +40,8 @@ struct WatchedSocket {
     descriptor: AsyncFd<OwnedFd>,
     /// Only tasks of this runtime can wait for it.
     runtime: runtime::Id,
+    /// The address that it is bound to, which it keeps while it is idle.
+    source: Option<IpAddr>,
 }
 
 /// A socket for one query. It is closed if it is dropped.
@@ -59,9 +62,10 @@ impl UpstreamSockets {
     pub(super) async fn connect(&self) -> io::Result<QuerySocket<'_>> {
         let permit = self.permits.acquire().await.expect("it is never closed");
         let runtime = Handle::current().id();
-        let idle = self.take_idle(runtime);
+        let source = bound_source(self.upstream.ip());
+        let idle = self.take_idle(runtime).filter(|socket| socket.source == source);
         let is_new = idle.is_none();
-        let socket = idle.map_or_else(|| self.open(runtime), Ok)?;
+        let socket = idle.map_or_else(|| self.open(runtime, source), Ok)?;
         connect(&socket.descriptor, &self.upstream)?;
         Ok(QuerySocket { socket, is_new, permit, sockets: self })
     }
@@ -76,9 +80,10 @@ impl UpstreamSockets {
         found
     }
 
-    fn open(&self, runtime: runtime::Id) -> io::Result<WatchedSocket> {
+    fn open(&self, runtime: runtime::Id, source: Option<IpAddr>) -> io::Result<WatchedSocket> {
         let socket = Socket::new(Domain::for_address(self.upstream), Type::DGRAM.nonblocking().cloexec(), None)?;
-        Ok(WatchedSocket { descriptor: watch_to_read(socket.into())?, runtime })
+        let source = source.filter(|ip| socket.bind(&SocketAddr::new(*ip, 0).into()).is_ok());
+        Ok(WatchedSocket { descriptor: watch_to_read(socket.into())?, runtime, source })
     }
 }
 

@@ -36,8 +36,9 @@ pub fn client_config(alpn: &[u8]) -> Arc<ClientConfig> {
 }
 
 /// The same for one upstream, whose certificate need not be valid yet while the clock can be wrong.
-pub(super) fn upstream_config(alpn: &[u8]) -> Arc<ClientConfig> {
-    let mut config = Arc::unwrap_or_clone(client_config(alpn));
+pub(super) fn upstream_config(protocols: &[&[u8]]) -> Arc<ClientConfig> {
+    let mut config = Arc::unwrap_or_clone(client_config(&[]));
+    config.alpn_protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();
     let algorithms = config.crypto_provider().signature_verification_algorithms;
     config
         .dangerous()

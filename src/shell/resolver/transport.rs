@@ -12,17 +12,15 @@ use super::fault::Fault;
 use super::named_upstream::NamedTransport;
 use super::plain::PlainTransport;
 use super::requests::{HttpsTransport, https_transport};
-use super::response::MAX_TTL;
-use super::settings::{ResolverSettings, UpstreamAddress, UpstreamOrder, UpstreamProtocol};
+use super::settings::{MAX_TTL, ResolverSettings, UpstreamAddress, UpstreamOrder, UpstreamProtocol};
 use super::streams::{StreamTransport, stream_transport};
 use super::tls_client::upstream_config;
 use super::upstream_query::{UDP_PAYLOAD, UpstreamQuery};
 use crate::metrics::Metrics;
 use crate::recursion::{EngineSettings, RootEngine};
 
-/// The names of DNS over TLS and of HTTP/2 in the handshake.
+/// The name of DNS over TLS in the handshake.
 const DNS_ALPN: &[u8] = b"dot";
-const HTTP_ALPN: &[u8] = b"h2";
 
 /// With a lower limit, full recursion would query the root servers for nearly every name.
 const MIN_RECURSION_TTL: u32 = 60;
@@ -46,6 +44,7 @@ impl SharedByUpstreams {
             key_directory: settings.root.key_directory.clone(),
             root_servers: settings.root.servers.clone(),
             max_ttl: settings.max_ttl.clamp(MIN_RECURSION_TTL, MAX_TTL.as_secs() as u32),
+            sources: Vec::new(),
         });
         let uses_system = settings.bootstrap.is_empty();
         let sources = [&settings.bootstrap, &settings.upstreams, &settings.fallback];
@@ -103,11 +102,9 @@ impl TransportFactory {
             UpstreamProtocol::Root => UpstreamTransport::Root(Arc::clone(&self.root)),
             UpstreamProtocol::Plain => UpstreamTransport::Plain(PlainTransport::new(upstream, self.sockets).into()),
             UpstreamProtocol::Tls { name } => {
-                UpstreamTransport::Tls(stream_transport(upstream, Some((name.clone(), upstream_config(DNS_ALPN)))))
+                UpstreamTransport::Tls(stream_transport(upstream, Some((name.clone(), upstream_config(&[DNS_ALPN])))))
             }
-            UpstreamProtocol::Https { name, path } => {
-                UpstreamTransport::Https(https_transport(upstream, name, path, upstream_config(HTTP_ALPN)))
-            }
+            UpstreamProtocol::Https { name, path } => UpstreamTransport::Https(https_transport(upstream, name, path)),
         }
     }
 }

@@ -21,7 +21,7 @@ pub async fn any_answers(settings: &ResolverSettings, time: Duration) -> bool {
     let trial = ResolverSettings { upstream_sockets: 1, order: UpstreamOrder::Fastest, ..settings.clone() };
     let list = if trial.upstreams.is_empty() { &trial.fallback } else { &trial.upstreams };
     let upstreams = Upstreams::unvalidated(list, &trial);
-    upstreams.ask(&first_question(&[0]), time, &Metrics::default()).await.is_some()
+    upstreams.ask(&first_question(&[0]), time, &Metrics::default()).await.is_some_and(|it| it.rejection.is_none())
 }
 
 /// The most upstreams that are tested at once. Thousands of routes usually share a few.

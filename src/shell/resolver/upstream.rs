@@ -92,7 +92,7 @@ impl Upstream {
         }
     }
 
-    /// Sends a query and waits for the answer. `None` if there is none, or if it is malformed.
+    /// Sends a query and waits for the answer. `None` if there is no response.
     pub(super) async fn ask(self: &Arc<Self>, query: UpstreamQuery) -> Option<UpstreamReply> {
         self.asked.fetch_add(1, Ordering::Relaxed);
         let began = Instant::now();
@@ -120,7 +120,7 @@ impl Upstream {
                 self.hear(HealthEvent::Fault(fault));
             }
         }
-        reply.ok()
+        reply.map_or_else(|fault| UpstreamReply::rejected(fault, &self.shown), Some)
     }
 
     /// Whether the upstream answers a trial query now.
@@ -235,7 +235,15 @@ impl Upstream {
             Some(Validity::Insecure(checked, limit)) => (false, None, checked, limit),
             Some(Validity::Invalid(cause, reason)) => (false, Some((cause, reason)), message, UseLimit::default()),
         };
-        Ok(UpstreamReply { message, is_authentic, is_checked, invalid, limit, upstream: Arc::clone(&self.shown) })
+        Ok(UpstreamReply {
+            message,
+            is_authentic,
+            is_checked,
+            invalid,
+            limit,
+            rejection: None,
+            upstream: Arc::clone(&self.shown),
+        })
     }
 
     async fn exchange(&self, query: &UpstreamQuery) -> Result<Message<Bytes>, Fault> {
@@ -245,8 +253,8 @@ impl Upstream {
         if Addresses::read(&message, &query.name).is_none() && !message_records::is_complete(&message) {
             return Err(Fault::Malformed);
         }
-        if message_records::is_referral(&message) {
-            return Err(Fault::Referral);
+        if let Some(zone) = message_records::referred_zone(&message) {
+            return Err(Fault::Referral(zone));
         }
         Ok(message)
     }

@@ -22,6 +22,8 @@ pub(super) struct UpstreamReply {
     pub(super) is_checked: bool,
     /// Why the answer is invalid.
     pub(super) invalid: Option<(Cause, Reason)>,
+    /// Why the response is no answer at all. The message is then empty.
+    pub(super) rejection: Option<Fault>,
     /// How validation limits its use.
     pub(super) limit: UseLimit,
     /// The upstream, for display.
@@ -29,6 +31,20 @@ pub(super) struct UpstreamReply {
 }
 
 impl UpstreamReply {
+    /// The reply for a response that is no answer, so that the client learns the reason. `None` for faults of the transport.
+    pub(super) fn rejected(fault: Fault, upstream: &Arc<str>) -> Option<UpstreamReply> {
+        let rejection = Some(fault).filter(|fault| matches!(fault, Fault::Referral(_) | Fault::Malformed))?;
+        Some(UpstreamReply {
+            message: Message::from_octets(Bytes::from_static(&[0; 12])).ok()?,
+            is_authentic: false,
+            is_checked: false,
+            invalid: None,
+            rejection: Some(rejection),
+            limit: UseLimit::default(),
+            upstream: Arc::clone(upstream),
+        })
+    }
+
     /// Whether this answers the query, and other upstreams need not be asked.
     pub(super) fn is_usable(&self) -> bool {
         self.fault().is_none()
@@ -45,6 +61,7 @@ impl UpstreamReply {
             Some((Cause::Filtered, _)) => return None,
             Some((Cause::UnsignedUpstream, _)) => return Some(Fault::Unsigned),
             Some(_) => return Some(Fault::Bogus),
+            None if self.rejection.is_some() => return self.rejection.clone(),
             None => {}
         }
         match self.message.header().rcode() {

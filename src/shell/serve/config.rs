@@ -24,7 +24,7 @@ pub struct ServeConfig {
     pub tcp: TcpLimits,
     /// The networks that may transfer zones.
     pub allow_transfer: Vec<IpNet>,
-    /// Whether they may transfer private zones too.
+    /// Whether those networks may transfer private zones too.
     pub transfers_private: bool,
     /// The older versions of zones. Without them every transfer is of a whole zone.
     pub versions: Option<ServedVersions>,

@@ -161,14 +161,16 @@ impl Drop for TapCollector {
 }
 
 fn connect(address: &CollectorAddress) -> io::Result<BufWriter<Socket>> {
-    let address = match address {
-        CollectorAddress::Socket(path) => SockAddr::unix(path)?,
-        CollectorAddress::Tcp(address) => SockAddr::from(*address),
+    let socket = match address {
+        CollectorAddress::Socket(path) => {
+            let socket = Socket::new(Domain::UNIX, Type::STREAM, None)?;
+            socket.connect_timeout(&SockAddr::unix(path)?, TIMEOUT)?;
+            socket
+        }
+        CollectorAddress::Tcp(address) => crate::host::connect_blocking(*address, TIMEOUT)?,
     };
-    let socket = Socket::new(Domain::from(i32::from(address.family())), Type::STREAM, None)?;
     socket.set_read_timeout(Some(TIMEOUT))?;
     socket.set_write_timeout(Some(TIMEOUT))?;
-    socket.connect_timeout(&address, TIMEOUT)?;
     let mut stream = BufWriter::with_capacity(64 * 1024, socket);
     write_control(&mut stream, READY, true)?;
     stream.flush()?;

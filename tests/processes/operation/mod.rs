@@ -22,6 +22,7 @@ pub(crate) mod rotation;
 pub(crate) mod secrets;
 pub(crate) mod service_addresses;
 pub(crate) mod shared_settings;
+mod source_address;
 pub(crate) mod stock_clients;
 pub(crate) mod strange_values;
 pub(crate) mod tutorials;

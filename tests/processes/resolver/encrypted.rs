@@ -1,8 +1,13 @@
 //! Encryption on the way to upstreams and to clients, with certificates of an authority of its own.
 
-use std::io::Write;
-use std::net::SocketAddr;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::net::{SocketAddr, TcpListener};
 use std::process::{Command, Stdio};
+use std::sync::Arc;
+
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
 use crate::support::harness::*;
 use crate::support::network::{Net, address};
@@ -94,6 +99,70 @@ fn discovery_lists_the_queried_address_of_a_node_that_has_many() {
                 || dig((server.ip(), port).into(), &[transport, "+short", "+time=1", "_dns.resolver.arpa", "SVCB"]);
             let names_it = |line: &str| line.contains("ipv4hint") && line.contains(&server.ip().to_string());
             until("the queried address", || found().lines().any(names_it));
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs root: makes network namespaces"]
+fn discovery_omits_addresses_that_do_not_last() {
+    let (net, scene) = (Net::new(2), Scene::new());
+    net.enter(1);
+    certify(&scene);
+    net.ip(0, "addr add fd98::dead/64 dev eth nodad preferred_lft 0");
+    let [config, certificate, key] = ["node.toml", "server.pem", "server.key"].map(|file| scene.path(file));
+    let settings = format!("[dns.tls]\nlisten = [\"[::]:853\"]\ncertificate = {certificate:?}\nkey = {key:?}\n");
+    std::fs::write(&config, settings).expect("it is ours");
+    let mut node = scene.node("n1").flag("--config", text(&config)).flag("--allow-resolve", "10.0.0.0/8");
+    node = node.flag("--upstream", address(1, 53));
+    net.place(&mut node, 0, 53);
+    node.start();
+    let found = dig(node.dns, &["+short", "_dns.resolver.arpa", "SVCB"]);
+    assert!(found.trim().ends_with("ipv6hint=fd98::1"), "{found}");
+}
+
+/// Answers DoH requests over HTTP/1.1 with NXDOMAIN, and closes the connection after two of them.
+fn serve_http1(stream: impl Read + Write) -> io::Result<()> {
+    let mut stream = BufReader::new(stream);
+    for _ in 0..2 {
+        let head = Vec::from_iter(stream.by_ref().lines().map_while(Result::ok).take_while(|line| !line.is_empty()));
+        let length = head.iter().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
+        let is_valid = head.first().is_some_and(|line| line == "POST /dns-query HTTP/1.1")
+            && head.iter().any(|line| line.starts_with(&format!("host: {SERVER}:")));
+        let mut message = vec![0; length.filter(|_| is_valid).ok_or(io::ErrorKind::InvalidData)?];
+        stream.read_exact(&mut message)?;
+        message[2..4].copy_from_slice(&[0x81, 0x83]);
+        write!(stream.get_mut(), "HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n", message.len())?;
+        stream.get_mut().write_all(&message)?;
+    }
+    Ok(())
+}
+
+#[test]
+fn a_doh_upstream_needs_neither_http2_nor_alpn() {
+    for protocols in [vec![b"http/1.1".to_vec()], Vec::new()] {
+        let scene = Scene::new();
+        certify(&scene);
+        let certificate = CertificateDer::from_pem_file(scene.path("server.pem")).expect("it was made");
+        let key = PrivateKeyDer::from_pem_file(scene.path("server.key")).expect("it was made");
+        let builder = ServerConfig::builder_with_provider(grapevine::tls_server_provider());
+        let builder = builder.with_safe_default_protocol_versions().expect("the provider has them");
+        let mut config = builder.with_no_client_auth().with_single_cert(vec![certificate], key).expect("they match");
+        config.alpn_protocols = protocols;
+        let (config, listener) = (Arc::new(config), TcpListener::bind(free_address()).expect("a free address"));
+        let upstream = format!("https://{}/dns-query#{SERVER}", listener.local_addr().expect("an address"));
+        std::thread::spawn(move || {
+            for stream in listener.incoming().flatten() {
+                let tls = ServerConnection::new(Arc::clone(&config)).expect("it is valid");
+                std::thread::spawn(move || serve_http1(StreamOwned::new(tls, stream)));
+            }
+        });
+        let (node, ..) = encrypted(&scene, scene.node("n1").flag("--upstream", upstream));
+        let server = node.dns;
+        let clients = (0..12).map(|n| std::thread::spawn(move || dig(server, &[&format!("w{n}.example.org")])));
+        for client in Vec::from_iter(clients) {
+            let response = client.join().expect("dig runs");
+            assert!(response.contains("NXDOMAIN"), "{response}");
         }
     }
 }

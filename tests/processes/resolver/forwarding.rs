@@ -165,3 +165,18 @@ fn the_query_log_keeps_the_cause_of_each_changed_answer_and_omits_what_is_ignore
     let log = command(&node, "query list") + &command(&node, "top --updates 1");
     assert!(log.contains("shown.example") && !log.contains("hidden"), "{log}");
 }
+
+#[test]
+fn a_referral_behind_a_route_is_reported_with_the_delegated_zone() {
+    let scene = Scene::new();
+    let mut parent = scene.node("parent").flag("--cluster", "parent");
+    parent
+        .save("corp.internal", "$TTL 60\n@ SOA ns host 1 60 60 86400 60\n@ NS ns\nns A 10.0.0.1\nlab NS ns.example.\n");
+    parent.start();
+    let mut node = scene.node("n1");
+    node.start();
+    node.told(&["settings", "add", "resolver.routes", &format!("corp.internal={}", parent.dns)]);
+    let explained =
+        Vec::from_iter(said(&node.ctl(&["explain", "host.lab.corp.internal"])).split_whitespace()).join(" ");
+    assert!(explained.contains("refers to the name servers of lab.corp.internal"), "{explained}");
+}

@@ -9,8 +9,9 @@ use ureq::http::header::{ETAG, HeaderValue, IF_NONE_MATCH};
 use ureq::http::{StatusCode, Uri};
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
 use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
-use ureq::unversioned::transport::{DefaultConnector, NextTimeout};
+use ureq::unversioned::transport::NextTimeout;
 
+use super::connector::connector;
 use crate::blocklist::MAX_LIST_BYTES;
 use crate::encryption::without_secrets;
 use crate::host::simulation;
@@ -43,8 +44,7 @@ pub(super) fn download(
         .unversioned_rustls_crypto_provider(crate::tls_provider())
         .build();
     let config = ureq::Agent::config_builder().timeout_global(Some(TIMEOUT)).tls_config(tls).build();
-    let mut request =
-        ureq::Agent::with_parts(config, DefaultConnector::default(), AddressGuard { is_restricted }).get(url);
+    let mut request = ureq::Agent::with_parts(config, connector(), AddressGuard { is_restricted }).get(url);
     if let Some(tag) = tag {
         request = request.header(IF_NONE_MATCH, tag);
     }

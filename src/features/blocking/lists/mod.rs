@@ -3,6 +3,7 @@
 //! The subscriptions are a part of the [cluster's state](crate::cluster_state), so every node knows them. One node refreshes the
 //! list for all.
 
+mod connector;
 mod download;
 mod downloads;
 pub(crate) mod inherited_files;

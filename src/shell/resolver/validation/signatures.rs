@@ -70,7 +70,7 @@ pub struct Dns64Upstream {
     pub address: String,
     /// The prefix of those addresses.
     pub prefix: Nat64Prefix,
-    /// Whether its answers are validated, so that clients do not get those addresses.
+    /// Whether the upstream's answers are validated, so that clients do not get those addresses.
     pub is_validated: bool,
 }
 
