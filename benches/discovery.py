@@ -45,7 +45,7 @@ def command(program: str, host: int, directory: Path) -> list[str]:
     if program == "serf":
         return ["serf", "agent", f"-node=host{host}", f"-bind={address(host)}", "-discover=bench", "-encrypt=" + "A" * 43 + "="]
     flags = ["--name", f"host{host}", "--zones", f"{directory}/zones{host}", "--data", f"{directory}/data{host}"]
-    return [program, "serve", "--key-file", f"{directory}/key", "--dns", "0.0.0.0:53", "--discover", *flags]
+    return [program, "serve", "--config", "/dev/null", "--key-file", f"{directory}/key", "--dns", "0.0.0.0:53", "--discover", *flags]
 
 
 def measure(program: str, count: int, directory: Path) -> float:

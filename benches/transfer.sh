@@ -141,7 +141,7 @@ stop "$kg"
 
 # -- Grapevine
 serve() { # NAMESPACE NAME ADDRESS FLAGS…
-    run "$1" "$work/$2.log" "$bin" serve --name "$2" --zones "$work/$2/zones" --data "$work/$2/data" \
+    run "$1" "$work/$2.log" "$bin" serve --config /dev/null --name "$2" --zones "$work/$2/zones" --data "$work/$2/data" \
         --control "$work/$2/control" --dns "$3:5353" --gossip "$3:7946" --insecure "${@:4}"
 }
 cp "$zone" "$work/giver/zones/big.example.zone"

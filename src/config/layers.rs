@@ -125,14 +125,6 @@ impl<'s> Layers<'s> {
         self.errors.push(ConfigError { place, message });
     }
 
-    /// Ignores the file's value of `dependent` if a flag sets `setting`, while the file was found without being named. The file is
-    /// then about another node.
-    pub(super) fn ignore_if_overridden(&mut self, dependent: Setting, setting: Setting) {
-        if self.flags.config.is_none() && !self.flags.of(setting).is_empty() {
-            self.value_in_file(dependent);
-        }
-    }
-
     fn written<T: SettingValue>(&mut self, setting: Setting) -> Option<(T, SettingPlace)> {
         let in_file = self.value_in_file(setting).and_then(|written| {
             let read = self.file_value(setting, &written, &written.value)?;

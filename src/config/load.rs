@@ -127,7 +127,7 @@ pub struct DnsConfig {
     pub drain_file: Option<PathBuf>,
     /// The networks that may transfer zones.
     pub allow_transfer: Vec<IpNet>,
-    /// Whether they may transfer private zones too. The default does not permit that, because it includes every local user.
+    /// Whether those networks may transfer private zones too. The default does not permit that, because it includes every local user.
     pub transfers_private: bool,
     /// Which secondaries are notified of changed zones.
     pub notify: NotifyMode,
@@ -308,7 +308,6 @@ fn read(layers: &mut Layers<'_>) -> Config {
     let cluster = layers.one(CLUSTER, Label("grapevine".to_owned())).0;
     let site = layers.one(SITE, Label(DEFAULT_SITE.to_owned())).0;
     let zones = layers.one(ZONES, PathBuf::from("zones"));
-    layers.ignore_if_overridden(DECLARED, ZONES);
     let declared = layers.list(DECLARED, Vec::new());
     let include = layers.list(INCLUDE, Vec::new());
     let (data, control) = read_control(layers);

@@ -158,11 +158,11 @@ fn errors_in_flags_are_reported_with_those_of_the_file() {
 }
 
 #[test]
-fn a_file_that_is_not_named_declares_no_zones_for_a_node_elsewhere() {
+fn a_flag_overrides_only_its_own_setting() {
     let (file, declared) = ("declared = ['/srv/git']\n", [std::path::PathBuf::from("/srv/git")]);
     assert_eq!(load(file, &Overrides::default()).expect("it is right").declared, declared);
     let elsewhere = Overrides::default().with("--zones", ["/srv/zones"]);
-    assert_eq!(load(file, &elsewhere).expect("it is right").declared, [""; 0].map(std::path::PathBuf::from));
+    assert_eq!(load(file, &elsewhere).expect("it is right").declared, declared);
 }
 
 #[test]
