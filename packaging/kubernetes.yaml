@@ -46,6 +46,8 @@ spec:
             - --join=grapevine-peers
             - --absence-timeout=5m
           env: [{ name: GRAPEVINE_CONTROL, value: /data/store }]
+          # The service keeps sending queries to a terminating pod until every kube-proxy has noticed.
+          lifecycle: { preStop: { sleep: { seconds: 10 } } }
           readinessProbe: { httpGet: { path: /readyz, port: 8053 }, periodSeconds: 2 }
           livenessProbe: { httpGet: { path: /livez, port: 8053 }, failureThreshold: 6 }
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }

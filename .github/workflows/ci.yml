@@ -19,17 +19,17 @@ jobs:
       options: --privileged --init
     timeout-minutes: ${{ github.event_name == 'schedule' && 180 || 60 }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the upgrade tests build earlier releases
       - name: The history has the earlier releases
         run: git config --global --add safe.directory "$PWD" && tests/releases/build.sh --check
       - run: rustup component add rustfmt clippy
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - uses: taiki-e/install-action@nextest
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
           path: |
             /usr/local/cargo/registry
@@ -47,7 +47,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - uses: EmbarkStudios/cargo-deny-action@v2
         with:
           command: check advisories
+          rust-version: "1.100.0" # the action's own toolchain can be older than Cargo.toml requires

@@ -130,7 +130,7 @@ pub(crate) fn load_keys(config: &Config) -> anyhow::Result<Keyring> {
     let _ = private_file::withdraw(path, private_file::OTHERS);
     let loaded = Keyring::load(path)?;
     if loaded.exposed {
-        tracing::warn!(path = %path.display(), "other users can read the key file; protect it with chmod 600");
+        tracing::warn!(path = %path.display(), "other users have access to the key file; give it the mode 600, or 440 to share it");
     }
     Ok(loaded.keyring)
 }

@@ -41,7 +41,7 @@ pub struct Keyring(Vec<ClusterKey>);
 pub struct LoadedKeyring {
     /// The keys.
     pub keyring: Keyring,
-    /// Whether other users of the machine can read the file. That deserves a warning.
+    /// Whether all users have access to the file, or its group can write it. A group that can read it is how keys are shared.
     pub exposed: bool,
 }
 
@@ -177,7 +177,7 @@ impl Keyring {
             return Err(KeyError::TooMany(path.to_owned()));
         }
         let keyring = Keyring::new(keys).ok_or_else(|| KeyError::Empty(path.to_owned()))?;
-        Ok(LoadedKeyring { keyring, exposed: metadata.permissions().mode() & 0o077 != 0 })
+        Ok(LoadedKeyring { keyring, exposed: metadata.permissions().mode() & 0o027 != 0 })
     }
 
     /// Writes a new key file that only its owner can read.
@@ -310,6 +310,8 @@ mod tests {
         fs::set_permissions(&path, fs::Permissions::from_mode(0o644)).unwrap();
         let loaded = Keyring::load(&path).unwrap();
         assert_eq!((loaded.keyring.keys(), loaded.exposed), (&[new, old][..], true));
+        fs::set_permissions(&path, fs::Permissions::from_mode(0o440)).unwrap();
+        assert!(!Keyring::load(&path).unwrap().exposed, "the mode of a Kubernetes Secret with fsGroup");
     }
 
     #[test]
