@@ -17,9 +17,8 @@ use crate::transaction::{CHANGES_PATH, ChangedSet, Edited, MAX_WAIT};
 
 /// How long to wait for the other nodes.
 pub(super) const SPREAD_TIME: Duration = Duration::from_secs(10);
-/// The statuses of a change that is wrong, and of one that does not fit what is decided now.
+/// The status of a change that is wrong.
 const WRONG: u16 = 400;
-const UNFITTING: u16 = 409;
 
 /// The user who runs this, for the zone's history.
 pub(crate) fn os_user() -> Option<String> {
@@ -41,12 +40,11 @@ pub(crate) fn change_policy(client: &ControlClient, call: ApiCall<Edited>) -> Re
     ask_policy(client.send(call.longer_by(SPREAD_TIME)))
 }
 
-/// Waits for the answer to a request about blocking. Its refusals have the exit codes of usage errors and failures.
+/// Waits for the answer to a request about blocking. The node checks its arguments, so it can report usage errors.
 pub(crate) fn ask_policy<T>(request: impl Future<Output = Result<T, ClientError>>) -> Result<T, CommandFailure> {
     ask(async {
         request.await.map_err(|error| match &error {
             ClientError::Refused { status: WRONG, .. } => CommandFailure::new(Exit::Usage, error),
-            ClientError::Refused { status: UNFITTING, .. } => CommandFailure::new(Exit::No, error),
             _ => error.into(),
         })
     })

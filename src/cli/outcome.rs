@@ -117,6 +117,7 @@ pub(crate) fn outcome(edited: &Edited) -> String {
             format!("{origin}: {state}, stored here, but not served here yet: `grapevine status` shows the reason")
         }
         Some(spread) => format!("{origin}: {state}, stored on {spread}"),
+        None if edited.changed && edited.alone => format!("{origin}: {state}, stored"),
         None if edited.changed => format!("{origin}: {state}, stored here; the other members follow"),
         None => format!("{origin}: {state}"),
     }

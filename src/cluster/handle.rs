@@ -91,7 +91,8 @@ impl Cluster {
     /// See [`Node::standings`].
     pub(crate) async fn standings(&self, zone: &Name, owner: Option<Name>) -> Result<Vec<Standing>, ApiError> {
         let zone = zone.clone();
-        Ok(self.inspect(move |node| node.standings(&zone, owner.as_ref())).await??)
+        let standings = self.inspect(move |node| node.standings(&zone, owner.as_ref())).await?;
+        standings.map_err(|error| ApiError::from(error).with_views(&self.zones.load()))
     }
 
     /// Whether this node serves a zone as a primary zone. After a merge, it can also be configured as a secondary one.

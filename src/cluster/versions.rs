@@ -10,7 +10,6 @@ use super::handle::Cluster;
 use crate::admin::ApiError;
 use crate::host::spawn_blocking;
 use crate::master::record_to_text;
-use crate::node::CommandError;
 use crate::ports::{HistoryRequest, read_history};
 use crate::replica::{
     HistoryEntry, HistoryPage, HistoryQuery, HistoryWalk, Unreachable, remove_former_alias_addresses,
@@ -34,7 +33,7 @@ pub(crate) async fn versions<const N: usize>(
     let served = zones.get(origin).cloned();
     let current = served.as_ref().map(|zone| zone.soa().serial);
     let wanted: Option<Vec<u32>> = wanted.iter().map(|serial| serial.or(current)).collect();
-    let wanted = wanted.ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
+    let wanted = wanted.ok_or_else(|| ApiError::no_zone(&cluster.zones.load(), origin))?;
     let (history, origin) = (cluster.history.clone(), origin.clone());
     blocking(move || {
         let back = Back { walk: HistoryWalk::new(served.as_deref()), found: BTreeMap::new(), seen: Vec::new() };

@@ -84,6 +84,10 @@ impl SigningStep {
                 .map(str::to_owned),
         };
         let rollover = match plan.has(KeyUse::Next) {
+            _ if plan.is_first() && plan.keys_for(KeyUse::Past).any(|key| key.is_named()) => {
+                "A key rollover is in progress: a new key replaces the first one, so the DS record has changed. "
+                    .to_owned()
+            }
             _ if !plan.is_zsk_rollover() => String::new(),
             // The next step is that of the first key.
             _ if plan.is_first() => "A ZSK rollover is in progress. ".to_owned(),

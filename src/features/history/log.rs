@@ -19,7 +19,7 @@ use crate::cluster::{
 };
 use crate::features::alias::alias_comments;
 use crate::master::{PRIVATE_LINE, record_to_text, render, view_comment};
-use crate::node::{CommandError, Incarnation};
+use crate::node::Incarnation;
 use crate::replica::{HistoryEntry, HistoryPage};
 use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
 
@@ -51,7 +51,7 @@ pub(crate) async fn log(
     let limit = query.limit.unwrap_or(DEFAULT_LOG).min(MAX_LOG);
     let page = shared.read_changes(Some(&origin), query.older_than, limit).await?;
     if page.entries.is_empty() && query.older_than.is_none() && shared.cluster.zones.load().get(&origin).is_none() {
-        return Err(CommandError::NoSuchZone(origin).into());
+        return Err(ApiError::no_zone(&shared.cluster.zones.load(), &origin));
     }
     let most = query.changes.unwrap_or(usize::MAX);
     let entries = shared.log_entries(&page.entries, most).await?;

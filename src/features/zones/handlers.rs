@@ -12,7 +12,7 @@ use crate::admin::{ApiError, Caller, parse_origin};
 use crate::blocking::policy_zone;
 use crate::cluster::{Deleted, SoaReport, ZoneReport, shown_held, source_of};
 use crate::features::secondary::follow_command;
-use crate::node::{CommandError, Part, Transaction, ZoneStatus};
+use crate::node::{Part, Transaction, ZoneStatus};
 use crate::secondary::all_mirrored_zones;
 use crate::transaction::Edited;
 use crate::working_copy::HeldOn;
@@ -36,7 +36,7 @@ pub(crate) async fn zone(
     let summary = node_status.zones.iter().find(|zone| zone.origin == origin).cloned();
     let served = shared.cluster.zones.load().get(&origin).cloned();
     let (Some(summary), Some(served)) = (summary, served) else {
-        return Err(CommandError::NoSuchZone(origin).into());
+        return Err(ApiError::no_zone(&shared.cluster.zones.load(), &origin));
     };
     let mut types = BTreeMap::new();
     let plain = served.without_name_set();

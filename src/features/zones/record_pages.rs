@@ -18,7 +18,6 @@ use crate::admin::{ApiError, parse_origin};
 use crate::cluster::{EditIndex, blocking, edits_of};
 use crate::inquiry::By;
 use crate::master::rdata_to_text;
-use crate::node::CommandError;
 use crate::replica::{Standing, without_alias_addresses};
 use crate::zone::{Block, Name, NameEntry, Rdata, RecordKey, RecordType, Rrset, Zone, canonical_cmp};
 
@@ -165,7 +164,7 @@ pub(crate) async fn records(
 ) -> Result<Json<RecordsPage>, ApiError> {
     let origin = parse_origin(&origin)?;
     let zones = shared.cluster.zones.load().zones().clone();
-    let zone = zones.get(&origin).cloned().ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
+    let zone = zones.get(&origin).cloned().ok_or_else(|| ApiError::no_zone(&shared.cluster.zones.load(), &origin))?;
     let bad = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
     let types = query.types.iter().flat_map(|types| types.split(',')).map(str::trim).filter(|rtype| !rtype.is_empty());
     let types = types.map(|rtype| rtype.parse().map_err(|_| bad(format!("{rtype:?} is not a type"))));

@@ -46,6 +46,21 @@ pub struct Notification {
     pub primaries: Vec<SocketAddr>,
 }
 
+/// Why an update fails.
+struct UpdateFailure {
+    rcode: Rcode,
+    /// The reason for the client.
+    reason: String,
+    /// Whether the log has it already, with the rule that is missing.
+    is_logged: bool,
+}
+
+impl From<(Rcode, String)> for UpdateFailure {
+    fn from((rcode, reason): (Rcode, String)) -> UpdateFailure {
+        UpdateFailure { rcode, reason, is_logged: false }
+    }
+}
+
 /// The secondary zones as they were last read.
 #[derive(Debug, Default)]
 struct KnownSecondaries {
@@ -115,7 +130,13 @@ impl Updates {
     /// and a readable reason.
     pub async fn execute(&self, message: &[u8], requester: &Requester, id: String) -> (Rcode, String) {
         let result = match ZoneUpdate::read(message) {
-            Ok(update) => self.edit(update, requester, id).await,
+            Ok(update) => {
+                let zone = update.zone.clone();
+                let edited = self.edit(update, requester, id).await;
+                edited
+                    .inspect_err(|failure| self.log_failure(&zone, requester, failure))
+                    .map_err(|it| (it.rcode, it.reason))
+            }
             Err(ZoneUpdateError { rcode, reason }) => Err((rcode, reason.to_owned())),
         };
         match result {
@@ -130,9 +151,36 @@ impl Updates {
         }
     }
 
+    /// Clients show only the response code, so the log has the cause. Unmet prerequisites are a normal part of the protocol.
+    fn log_failure(&self, zone: &Name, requester: &Requester, failure: &UpdateFailure) {
+        let is_known = requester.key.is_some() || self.access().allows(requester, ClientAction::Update, zone);
+        let is_unmet = [Rcode::NXDOMAIN, Rcode::YXDOMAIN, Rcode::NXRRSET, Rcode::YXRRSET].contains(&failure.rcode);
+        let reason = match self.secondary(zone) {
+            Some(_) => "it is a secondary zone; send updates to its primary",
+            // Scanners on the Internet try updates of any zone.
+            None if failure.is_logged || is_unmet || !is_known => return,
+            None => &failure.reason,
+        };
+        if self.is_news(format!("{requester} update {zone}: {reason}")) {
+            tracing::warn!(%zone, by = %requester, "an update was refused: {reason}");
+        }
+    }
+
+    /// Whether a refusal was not logged recently.
+    fn is_news(&self, refusal: String) -> bool {
+        let (mut refused, now) = (self.refused.lock(), Instant::now());
+        refused.retain(|_, last| now.duration_since(*last) < LOG_AGAIN);
+        refused.len() < MAX_REFUSALS && refused.insert(refusal, now).is_none()
+    }
+
     /// Takes a notification that a zone has changed (RFC 1996 §4): from its primaries, and from others that a rule allows.
     pub fn take_notification(&self, zone: &Name, requester: &Requester) -> ResponseCode {
-        let Some(mirror) = self.secondary(zone) else { return ResponseCode::NotAuth };
+        let Some(mirror) = self.secondary(zone) else {
+            if self.zones.load().get(zone).is_some() && self.is_news(format!("notify {zone}")) {
+                tracing::info!(%zone, by = %requester, "a NOTIFY was refused: it is not a secondary zone");
+            }
+            return ResponseCode::NotAuth;
+        };
         let (mut primaries, is_sender) =
             (mirror.primaries.clone(), |primary: &SocketAddr| primary.ip().to_canonical() == requester.address);
         let is_primary = primaries.iter().any(is_sender);
@@ -192,7 +240,7 @@ impl Updates {
     }
 
     /// Checks an update against the rules. If they select a view, the result is an update of its overlay.
-    fn authorize(&self, update: ZoneUpdate, requester: &Requester) -> Result<ZoneUpdate, (Rcode, String)> {
+    fn authorize(&self, update: ZoneUpdate, requester: &Requester) -> Result<ZoneUpdate, UpdateFailure> {
         let (ZoneUpdate { zone, mut prerequisites, mut changes, serial }, zones) = (update, self.zones.load());
         let access = zones.state().decisions().access();
         let view = access.view_for_update(requester, &zone, &changes);
@@ -207,7 +255,7 @@ impl Updates {
             .ok_or_else(unknown)?;
         if let Some(view) = view {
             if changes.iter().any(|change| matches!(change, Change::Soa(_))) {
-                return Err((Rcode::REFUSED, "an update cannot change the SOA record of a view".to_owned()));
+                return Err((Rcode::REFUSED, "an update cannot change the SOA record of a view".to_owned()).into());
             }
             changes
                 .iter_mut()
@@ -219,17 +267,16 @@ impl Updates {
                 self.refuse(requester, ClientAction::Update, &missing.0);
                 // An unknown client cannot tell a private zone from one that does not exist.
                 let is_unknown = requester.key.is_none() && !access.allows(requester, ClientAction::Update, &zone);
-                if is_unknown && access.private.contains(&zone) {
-                    unknown()
-                } else {
-                    (Rcode::REFUSED, missing.to_string())
-                }
+                let is_hidden = is_unknown && access.private.contains(&zone);
+                let (rcode, reason) = if is_hidden { unknown() } else { (Rcode::REFUSED, missing.to_string()) };
+                UpdateFailure { rcode, reason, is_logged: true }
             })?;
         if let Some(hidden) = prerequisites.iter().find(|it| !access.may_test(requester, &zone, it)) {
             return Err((
                 Rcode::REFUSED,
                 format!("{zone} is private, and no rule lets this client test {}", hidden.name()),
-            ));
+            )
+                .into());
         }
         rules.iter().for_each(|rule| self.audit.used(CredentialKind::Rule, rule, requester.address));
         if view.is_some() && !prerequisites.is_empty() {
@@ -240,7 +287,7 @@ impl Updates {
         Ok(ZoneUpdate { zone: origin, prerequisites, changes, serial })
     }
 
-    async fn edit(&self, update: ZoneUpdate, requester: &Requester, id: String) -> Result<(), (Rcode, String)> {
+    async fn edit(&self, update: ZoneUpdate, requester: &Requester, id: String) -> Result<(), UpdateFailure> {
         let update = self.authorize(update, requester)?;
         let source = EditSource {
             who: requester.to_string(),
@@ -256,7 +303,9 @@ impl Updates {
         };
         let reach = transaction.policy_reach(self.zones.load().state().tables());
         if let Some(other) = reach.into_iter().flat_map(|reach| reach.zones).find(is_ordinary) {
-            return Err((Rcode::REFUSED, format!("the zone {other} would become a policy zone; use another name")));
+            return Err(
+                (Rcode::REFUSED, format!("the zone {other} would become a policy zone; use another name")).into()
+            );
         }
         let (reply, result) = oneshot::channel();
         let exchange = async {
@@ -297,9 +346,7 @@ impl Updates {
             // Scanners on the Internet try transfers all the time.
             return;
         }
-        let (mut refused, now) = (self.refused.lock(), Instant::now());
-        refused.retain(|_, last| now.duration_since(*last) < LOG_AGAIN);
-        if refused.len() < MAX_REFUSALS && refused.insert(missing.to_owned(), now).is_none() {
+        if self.is_news(missing.to_owned()) {
             tracing::warn!("a request was refused; to allow it, run: {advice}");
         }
     }

@@ -24,7 +24,7 @@ use std::{fs, process};
 use grapevine::gossip::ClusterKey;
 use tokio::runtime::Runtime;
 
-pub(crate) use self::clients::{Node, Response};
+pub(crate) use self::clients::{Node, Output, Response};
 pub(crate) use self::dns::{Answer, Message};
 use self::host::{Host, Shared, lock, paused_runtime};
 use self::machine::Machine;

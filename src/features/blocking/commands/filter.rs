@@ -68,7 +68,7 @@ fn add(args: &FilterArgs, period: Option<Schedule>) -> Result<Exit, CommandFailu
         |name: &String| available.problem.is_none() && !available.filters.iter().any(|it| it.name == *name);
     if let Some(unknown) = args.names().into_iter().find(is_unknown) {
         let message = format!("there is no filter {unknown}; `grapevine filter list --available` lists them");
-        return Err(CommandFailure::say(Exit::No, message));
+        return Err(CommandFailure::say(Exit::Refused, message));
     }
     let request = |name: String| {
         let present =
@@ -88,7 +88,7 @@ fn remove(args: &FilterArgs) -> Result<Exit, CommandFailure> {
     let lists = read(&client)?.lists;
     if let Some(name) = args.names().into_iter().find(|name| args.lists_of(name, &lists).next().is_none()) {
         let message = format!("{name} is not enabled for {}; `grapevine filter list` shows all", args.whom());
-        return Err(CommandFailure::say(Exit::No, message));
+        return Err(CommandFailure::say(Exit::Refused, message));
     }
     let request = |name| FilterRequest { name, group: args.group.group.clone(), enabled: false, schedules: Vec::new() };
     args.apply(&client, args.names().into_iter().map(request).collect())

@@ -27,7 +27,7 @@ pub(super) fn zone_of_group(group: &str) -> Result<Name, CommandFailure> {
 /// The report about a group, which must exist.
 pub(super) fn known_group<'r>(report: &'r BlockingReport, group: &str) -> Result<&'r GroupReport, CommandFailure> {
     let known = report.groups.iter().find(|known| known.name.eq_ignore_ascii_case(group));
-    known.ok_or_else(|| CommandFailure::say(Exit::No, BlockingRefusal::NoGroup(group.to_owned()).with_remedy()))
+    known.ok_or_else(|| CommandFailure::say(Exit::Refused, BlockingRefusal::NoGroup(group.to_owned()).with_remedy()))
 }
 
 /// A client of a group, which must exist.

@@ -7,7 +7,7 @@ use super::changes::walk;
 use crate::cli::{
     CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json, summary, warn,
 };
-use crate::client::{ClientError, ControlClient};
+use crate::client::ControlClient;
 use crate::features::access::report_unconfirmed;
 use crate::features::history::ZoneChange;
 use crate::features::history::undo::routes::{UNDO_CHANGE, UndoRequest, UndoneChange};
@@ -16,9 +16,6 @@ use crate::features::settings::confirmed;
 use crate::replica::ChangeKind;
 use crate::transaction::{ChangedSet, Confirmation};
 use crate::zone::Name;
-
-/// The HTTP status for a change that the history does not have.
-const NOT_FOUND: u16 = 404;
 
 /// Undoes any change atomically, and keeps later changes
 #[derive(clap::Args, Debug)]
@@ -118,15 +115,11 @@ fn undo_change(
     args: &UndoArgs,
     number: Option<u64>,
 ) -> Result<(UndoneChange, Confirmation), CommandFailure> {
-    let found = confirmed(client, &args.confirm, async |client, accept_loss| {
+    confirmed(client, &args.confirm, async |client, accept_loss| {
         let request =
             UndoRequest { number, id: args.id.clone(), set: args.set.clone(), dry_run: args.dry_run, accept_loss };
-        match client.send_confirmed(UNDO_CHANGE.with(&request)).await {
-            Err(ClientError::Refused { status: NOT_FOUND, message }) => Ok(Err(message)),
-            answer => answer.map(Ok),
-        }
-    })?;
-    found.map_err(|message| CommandFailure::say(if args.set.is_some() { Exit::Refused } else { Exit::No }, message))
+        client.send_confirmed(UNDO_CHANGE.with(&request)).await
+    })
 }
 
 fn undo_edit(
@@ -178,7 +171,7 @@ fn with_note(client: &ControlClient, note: &str) -> Result<Vec<Target>, CommandF
     let targets: Vec<Target> = last.into_iter().filter_map(target).collect();
     if targets.is_empty() {
         let message = "there is no such change in the history of this node; `grapevine change list` lists what it has";
-        return Err(CommandFailure::say(Exit::No, message));
+        return Err(CommandFailure::say(Exit::Refused, message));
     }
     Ok(targets)
 }

@@ -68,7 +68,7 @@ pub(crate) fn run(command: &ServiceCommand) -> Result<Exit, CommandFailure> {
             let known = plan_of(&client)?.addresses;
             if let Some(unknown) = args.addresses.iter().find(|address| !known.contains(address)) {
                 let message = format!("{unknown} is not a service address; `grapevine service list` shows all");
-                return Err(CommandFailure::say(Exit::No, message));
+                return Err(CommandFailure::say(Exit::Refused, message));
             }
             edit(&client, args, &ChangeSetting { remove: texts(&args.addresses), ..ChangeSetting::of(SERVICE) })
         }
