@@ -81,7 +81,7 @@ pub(crate) struct NameReport {
 pub struct PauseReport {
     /// The group that it applies to, or `null`.
     pub group: Option<String>,
-    /// Whether it applies only to clients without a group. A pause without either applies to all clients.
+    /// Whether the pause is only for clients without a group. A pause without either applies to all clients.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ungrouped: bool,
     /// Its end, in milliseconds since 1970.
