@@ -1,8 +1,9 @@
 //! Registers device identification.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use super::holders::HolderJob;
+use super::holders::{HolderJob, NamedAddresses};
 use super::leases::follow_leases;
 use super::neighbour_table::follow_neighbours;
 use super::sharing::{ListEnds, ShareEnds};
@@ -17,7 +18,7 @@ use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::{ListDevices, ShareDevices};
 use crate::ports::publish;
-use crate::transaction::ChangeOptions;
+use crate::transaction::{ChangeOptions, Effect, FollowUp};
 
 impl Feature for DevicesFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -46,6 +47,17 @@ impl Feature for DevicesFeature {
         tasks.spawn_until_stop("the neighbour table", follow_neighbours(self.known.clone()));
         tasks.spawn_until_stop("the lease files", follow_leases(self.known.clone(), self.leases.subscribe()));
         tasks.spawn_until_stop("the devices of clients", self.share_sightings(parts.take()));
+    }
+
+    fn follow_up<'a>(&'a self, effect: &'a Effect<'a>, _: Option<Duration>) -> FollowUp<'a> {
+        if effect.dry_run || effect.parts.iter().all(|part| part.blocking_change().is_none()) {
+            return None;
+        }
+        Some(Box::pin(async {
+            // After a failure, the job tries again and reports it.
+            let _ = self.note_holders(&mut NamedAddresses::default()).await;
+            Vec::new()
+        }))
     }
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {

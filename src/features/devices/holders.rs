@@ -24,7 +24,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// The pause after a change. Two devices that use one address in turns must not fill the catalog's log.
 const PAUSE_AFTER_CHANGE: Duration = Duration::from_secs(2);
 
-/// Keeps the notes equal to the devices that one member knows.
+/// Keeps the notes current when addresses change hands.
 pub(super) struct HolderJob(pub(super) Arc<DevicesFeature>);
 
 /// The addresses that groups, named devices and rules name, with the versions of the catalog and of `rpz` that they are from.
@@ -49,22 +49,9 @@ impl Job for HolderJob {
     }
 
     async fn run(&self, (): &(), named: &mut NamedAddresses) -> Result<Duration, CommandFailed> {
-        let (zones, began) = (Arc::clone(&self.0.cluster.zones.load()), Instant::now());
-        named.update(&zones);
-        let notes = BTreeSet::from_iter(catalog_notes(&zones, NoteKind::Holder));
-        let noted = BTreeMap::from_iter(notes.iter().filter_map(|note| parse(note)));
-        let unlogged = Vec::from_iter(self.0.unlogged.borrow().iter().filter_map(GroupMember::address));
-        let note = |address: &IpAddr| {
-            let holder = self.0.known.holder_of(*address, noted.get(address).copied())?;
-            Some(format!("{address} {holder}"))
-        };
-        let wanted = BTreeSet::from_iter(named.addresses.iter().chain(&unlogged).filter_map(note));
-        if wanted == notes {
-            return Ok(pause_after(began.elapsed(), PAUSE));
-        }
-        let [remove, add] = [&notes - &wanted, &wanted - &notes].map(Vec::from_iter);
-        self.0.cluster.execute(Command::notes(NoteKind::Holder, remove, add)).await?;
-        Ok(PAUSE_AFTER_CHANGE)
+        let began = Instant::now();
+        let has_changed = self.0.note_holders(named).await?;
+        Ok(if has_changed { PAUSE_AFTER_CHANGE } else { pause_after(began.elapsed(), PAUSE) })
     }
 }
 
@@ -84,6 +71,25 @@ impl NamedAddresses {
 }
 
 impl DevicesFeature {
+    /// Makes the notes equal to the devices that this node knows. Returns whether they have changed.
+    pub(super) async fn note_holders(&self, named: &mut NamedAddresses) -> Result<bool, CommandFailed> {
+        let zones = Arc::clone(&self.cluster.zones.load());
+        named.update(&zones);
+        let notes = BTreeSet::from_iter(catalog_notes(&zones, NoteKind::Holder));
+        let noted = BTreeMap::from_iter(notes.iter().filter_map(|note| parse(note)));
+        let unlogged = Vec::from_iter(self.unlogged.borrow().iter().filter_map(GroupMember::address));
+        let note = |address: &IpAddr| {
+            let holder = self.known.holder_of(*address, noted.get(address).copied())?;
+            Some(format!("{address} {holder}"))
+        };
+        let wanted = BTreeSet::from_iter(named.addresses.iter().chain(&unlogged).filter_map(note));
+        if wanted != notes {
+            let [remove, add] = [&notes - &wanted, &wanted - &notes].map(Vec::from_iter);
+            self.cluster.execute(Command::notes(NoteKind::Holder, remove, add)).await?;
+        }
+        Ok(wanted != notes)
+    }
+
     /// Learns the noted holders of the addresses that this node has not seen a device at.
     pub(super) fn recall_holders(&self) {
         let notes = catalog_notes(&self.cluster.zones.load(), NoteKind::Holder);
