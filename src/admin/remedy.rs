@@ -98,6 +98,7 @@ impl Remedy for ViewRefusal {
             ViewRefusal::NoBase(zone) => {
                 format!("; `grapevine zone add {zone}` creates the zone, with `--view VIEW` for one view only")
             }
+            ViewRefusal::HiddenOverlay(overlay) => format!("; `grapevine zone remove {overlay}` deletes its records"),
             ViewRefusal::WholeBase(zone) => format!("; `grapevine zone adopt {zone}` makes it editable"),
             _ => return None,
         })

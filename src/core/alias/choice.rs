@@ -9,8 +9,6 @@ use crate::observation::AliasTarget;
 
 /// How long an address is kept after the target last returned it.
 const KEPT: Duration = Duration::from_secs(300);
-/// How long the last addresses stay after the target has disappeared, in seconds.
-const MISSED_S: u64 = 24 * 3600;
 /// The maximum number of addresses per type.
 const MOST: usize = 200;
 
@@ -51,25 +49,16 @@ impl TargetLookup {
 
 impl AnsweredAddresses {
     /// The addresses that the name should have now. `served` are its current ALIAS addresses.
-    pub(super) fn wanted(
-        &mut self,
-        served: &BTreeSet<IpAddr>,
-        look: &TargetLookup,
-        target: AliasTarget,
-        (now, now_s): (Duration, u64),
-    ) -> BTreeSet<IpAddr> {
-        let found = match (look, target) {
-            (TargetLookup::Addresses(found, _), _) => found,
-            (TargetLookup::Own(found), _) => {
+    pub(super) fn wanted(&mut self, served: &BTreeSet<IpAddr>, look: &TargetLookup, now: Duration) -> BTreeSet<IpAddr> {
+        let found = match look {
+            TargetLookup::Addresses(found, _) => found,
+            TargetLookup::Own(found) => {
                 self.0.clear();
                 let of_family = |is_v4| found.iter().filter(move |it| it.is_ipv4() == is_v4).take(MOST);
                 return of_family(true).chain(of_family(false)).copied().collect();
             }
-            (TargetLookup::Circular, _) => return BTreeSet::new(),
-            (TargetLookup::Missing, AliasTarget::Missing(since_s)) if now_s >= since_s + MISSED_S => {
-                return BTreeSet::new();
-            }
-            _ => return served.clone(),
+            TargetLookup::Circular | TargetLookup::Missing => return BTreeSet::new(),
+            TargetLookup::Silent => return served.clone(),
         };
         self.0.extend(found.iter().flatten().flatten().map(|address| (*address, now + KEPT)));
         let mut wanted = BTreeSet::new();
@@ -124,40 +113,37 @@ mod tests {
             (360, &[1, 3], &[1, 3]),
             (400, &[7], &[7]),
         ] {
-            let now = (Duration::from_secs(at_s), at_s);
-            served = answered.wanted(&served, &look(found), AliasTarget::Answers, now);
+            served = answered.wanted(&served, &look(found), Duration::from_secs(at_s));
             assert_eq!(served, set(expected), "{at_s}");
         }
         let many: Vec<u8> = (0..=255).collect();
-        assert_eq!(answered.wanted(&served, &look(&many), AliasTarget::Answers, (KEPT, 0)).len(), MOST);
+        assert_eq!(answered.wanted(&served, &look(&many), KEPT).len(), MOST);
     }
 
     #[test]
     fn an_address_from_the_own_zones_is_not_kept_when_the_target_becomes_an_outside_name() {
         let mut answered = AnsweredAddresses::default();
-        let mut wanted = |served, look| answered.wanted(&served, &look, AliasTarget::Answers, (KEPT, 0));
+        let mut wanted = |served, look| answered.wanted(&served, &look, KEPT);
         let own = wanted(set(&[]), TargetLookup::Own(set(&[1, 2])));
         assert_eq!(wanted(own.clone(), look(&[2])), set(&[2]));
         assert_eq!(wanted(own.clone(), look(&[2])), set(&[2]), "also if the first result was not stored");
-        let successor = AnsweredAddresses::default().wanted(&own, &look(&[2]), AliasTarget::Answers, (KEPT, 0));
+        let successor = AnsweredAddresses::default().wanted(&own, &look(&[2]), KEPT);
         assert_eq!(successor, set(&[2]), "also if another member follows the alias from now on");
     }
 
     #[test]
-    fn the_last_addresses_stay_while_nobody_can_tell_and_a_day_after_the_target_has_gone() {
+    fn the_last_addresses_stay_while_lookups_fail_and_go_with_the_target() {
         let (mut answered, served) = (AnsweredAddresses::default(), set(&[1]));
         let mut wanted = |look: &TargetLookup, before, now_s| {
             let target = look.target(before, now_s);
-            let now = (Duration::from_secs(now_s), now_s);
-            (answered.wanted(&served, look, target, now) == served, target)
+            (answered.wanted(&served, look, Duration::from_secs(now_s)) == served, target)
         };
         let silent = Some(AliasTarget::Silent(7));
         assert_eq!(wanted(&TargetLookup::Silent, None, 7), (true, AliasTarget::Silent(7)));
         assert_eq!(wanted(&TargetLookup::Silent, silent, 999_999), (true, AliasTarget::Silent(7)));
         let missing = Some(AliasTarget::Missing(10));
-        assert_eq!(wanted(&TargetLookup::Missing, silent, 10), (true, AliasTarget::Missing(10)));
-        assert_eq!(wanted(&TargetLookup::Missing, missing, 9 + MISSED_S), (true, AliasTarget::Missing(10)));
-        assert_eq!(wanted(&TargetLookup::Missing, missing, 10 + MISSED_S), (false, AliasTarget::Missing(10)));
+        assert_eq!(wanted(&TargetLookup::Missing, silent, 10), (false, AliasTarget::Missing(10)));
+        assert_eq!(wanted(&TargetLookup::Missing, missing, 11), (false, AliasTarget::Missing(10)));
         assert_eq!(wanted(&TargetLookup::Circular, missing, 11), (false, AliasTarget::Circular));
         // Only the IPv6 addresses are known for sure.
         let half = TargetLookup::Addresses([None, Some(BTreeSet::new())], Duration::ZERO);

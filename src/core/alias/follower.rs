@@ -35,20 +35,26 @@ pub enum AliasStep {
 impl AliasFollower {
     /// Decides about a lookup. `current` has the alias's observations, several after a network partition.
     pub fn step(&mut self, alias: &Alias, current: &[AliasObservation], look: &TargetLookup, now: Now) -> AliasStep {
-        // The addresses of a former target say nothing about this one.
         let of_target = || current.iter().filter(|it| it.target == alias.target);
         let (before, now_s) = (of_target().map(|it| it.state).min(), now.wall_ms / 1000);
         let state = look.target(before, now_s);
         // A successful lookup settles concurrent observations, so their addresses do not accumulate.
         let is_settling = current.len() > 1 && state == AliasTarget::Answers;
         let served: BTreeSet<_> = of_target().filter(|_| !is_settling).flat_map(|it| &it.addresses).copied().collect();
-        let addresses = self.answered.wanted(&served, look, state, (now.mono, now_s));
+        let mut addresses = self.answered.wanted(&served, look, now.mono);
+        // Secondaries cannot report a failed lookup, so the addresses of a former target stay until there is a result.
+        if before.is_none() && *look == TargetLookup::Silent {
+            addresses.extend(current.iter().flat_map(|it| &it.addresses));
+        }
         let wanted = AliasObservation { target: alias.target.clone(), state, addresses };
         self.is_outside = !matches!(look, TargetLookup::Own(_) | TargetLookup::Circular);
         if current == std::slice::from_ref(&wanted) {
             return AliasStep::Keep;
         }
-        let may_wait = current.len() == 1 && !served.is_empty() && self.is_outside;
+        // The addresses may be those of a former target, or the target is gone.
+        let is_urgent = wanted.addresses != served
+            && (matches!(before, Some(AliasTarget::Silent(_))) || *look == TargetLookup::Missing);
+        let may_wait = current.len() == 1 && !served.is_empty() && self.is_outside && !is_urgent;
         match self.changed.map(|changed| (changed + CHANGE_EVERY).saturating_sub(now.mono)) {
             Some(early) if may_wait && !early.is_zero() => AliasStep::Wait(early),
             _ => AliasStep::Replace(wanted),

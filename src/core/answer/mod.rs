@@ -21,6 +21,7 @@
 //! ```
 
 mod additional;
+mod address_alias;
 mod canary;
 mod chaos;
 mod client;

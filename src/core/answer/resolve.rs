@@ -28,7 +28,7 @@ use crate::encryption::without_secrets;
 use crate::local::LocalSource;
 use crate::querylog::Modification;
 use crate::zone::{
-    MAX_NAME, NO_NAME, Name, NameEntry, RecordType, Zone, ZoneSet, is_wire_at_or_below, rdata, serial_gt,
+    AnswerSize, MAX_NAME, NO_NAME, Name, NameEntry, RecordType, Zone, ZoneSet, is_wire_at_or_below, rdata, serial_gt,
 };
 
 /// The most CNAMEs and DNAMEs followed for one query. It is above the limits of Knot (5) and BIND (11), and low enough
@@ -39,8 +39,8 @@ pub const MAX_HOPS: usize = 16;
 /// hop, as in Knot.
 const GROWTH_HOPS: usize = 4;
 
-/// The most names in the answer about an address. Thousands of web sites can have the same one.
-const MAX_REVERSE_NAMES: usize = 16;
+/// With this many names, the answer about an address fits into no datagram, so further ones are not looked up.
+const MAX_UDP_REVERSE_NAMES: usize = 300;
 
 /// The state of one query.
 pub(super) struct Resolution<'a, 'z, 'q> {
@@ -102,7 +102,7 @@ pub(super) enum Ending<'z> {
     Denial { zone: &'z Zone, encloser: Option<usize> },
     /// The last alias leads to a name outside the node's zones.
     Outside,
-    /// There is a loop of aliases, or a name became too long.
+    /// There is a loop of aliases, a name became too long, or the target of an ALIAS record is not resolved.
     Alias,
 }
 
@@ -291,9 +291,13 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let local = local_match(self.zones, self.state, self.context.server, name.lower(), self.rtype).records;
         let is_overridden = self.sees_local_names() && matches!(local, Some((LocalSource::Written, _)));
         let rtype = if name.lower().ends_with(b"\x03ip6\x04arpa\0") { RecordType::AAAA } else { RecordType::A };
-        let is_open = |target: &Name| self.zones.find(target.as_wire()).is_some_and(|zone| !self.is_withheld(zone));
+        let is_served = |zone: &Arc<Zone>| !self.is_withheld(zone) && !self.state.expired().contains(zone.origin());
+        let is_open = |target: &Name| self.zones.find(target.as_wire()).is_some_and(is_served);
         let targets = ptr.rdatas().filter_map(|target| visible_target(self.zones, target, rtype)).filter(is_open);
-        Some(Vec::from_iter(targets.take(MAX_REVERSE_NAMES))).filter(|targets| !targets.is_empty() && !is_overridden)
+        let most = if self.context.transport == Transport::Udp { MAX_UDP_REVERSE_NAMES } else { usize::MAX };
+        let mut size = AnswerSize::new(name.lower());
+        let targets = targets.take(most).take_while(|target| size.add(target.as_wire()).fits());
+        Some(Vec::from_iter(targets)).filter(|targets| !targets.is_empty() && !is_overridden)
     }
 
     /// The name is outside the node's zones: applies local names, and then the policy zones.
@@ -500,6 +504,12 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         }
         if self.translated(Some(zone), node, name)? {
             return Ok(NextStep::End(Ending::Answer(zone)));
+        }
+        if matches!(self.rtype, RecordType::A | RecordType::AAAA)
+            && node.get(RecordType::ALIAS).is_some()
+            && self.fail_if_unresolved(zone, node)
+        {
+            return Ok(NextStep::End(Ending::Alias));
         }
         Ok(NextStep::End(Ending::Denial { zone, encloser }))
     }

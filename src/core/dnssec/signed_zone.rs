@@ -109,6 +109,7 @@ fn finish(signed_zone: &mut Zone, zone: &Zone, signer: Arc<ZoneSigner>) {
     signed_zone.set_version(zone.version());
     signed_zone.set_hidden(zone.is_hidden());
     signed_zone.set_signer(Some(signer));
+    signed_zone.share_observations(zone);
     if let Some(overlay) = zone.overlay() {
         signed_zone.set_derived_from(Arc::clone(overlay));
     }

@@ -244,12 +244,14 @@ impl Checks<'_> {
         }
     }
 
-    /// A digest is valid only for the serial in it (RFC 8976 §4), and no edit computes a new one.
+    /// A digest is valid only for the serial in it (RFC 8976 §4). The nodes compute most of them again.
     fn zone_digest(&mut self, node: NameEntry<'_>, rrset: Rrset<'_>) {
-        let serial = self.zone.soa().serial;
-        if node.name() == *self.zone.origin() && !rrset.rdatas().any(|rdata| rdata.starts_with(&serial.to_be_bytes())) {
+        let (zone, serial) = (self.zone, self.zone.soa().serial);
+        let is_usable = |rdata: &[u8]| rdata.starts_with(&serial.to_be_bytes()) || zone.can_compute_digest(rdata);
+        if node.name() == *zone.origin() && !rrset.rdatas().any(is_usable) {
             let message = format!(
-                "the ZONEMD record is not for serial {serial}, so servers that verify it refuse the zone; compute it again, or remove it"
+                "the ZONEMD record is not for serial {serial}, and the nodes cannot compute it, so the zone has no valid digest; \
+                 compute it again, or remove it"
             );
             self.warn(node.name(), rrset.rtype, None, message);
         }
@@ -609,6 +611,9 @@ impl Checks<'_> {
                 let message = format!("{message}; some secondaries refuse a zone with it");
                 self.find(node.name(), rrset.rtype, Some(rdata), Level::Fault, message);
             }
+        }
+        if let Some(message) = rrset.size_refusal(node.owner()) {
+            self.find(node.name(), rrset.rtype, None, Level::Fault, message);
         }
     }
 }

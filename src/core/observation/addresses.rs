@@ -41,6 +41,12 @@ impl Zone {
         all.retain(|it| rank(it) == best);
         all.into_iter().reduce(|one, other| AliasObservation { addresses: &one.addresses | &other.addresses, ..one })
     }
+
+    /// Whether the addresses of an alias's present target are known, even if it has none.
+    pub fn is_resolved(&self, alias: &Alias) -> bool {
+        let has_result = |it: &AliasObservation| matches!(it.state, AliasTarget::Answers | AliasTarget::Missing(_));
+        self.alias_observation(alias).is_some_and(|it| it.target == alias.target && has_result(&it))
+    }
 }
 
 impl NameAddresses {

@@ -494,6 +494,9 @@ pub fn check_receivable(content: &Zone) -> Result<(), EditError> {
             if let Some(why) = rrset.rdatas().find_map(|rdata| receivable::refusal(rrset.rtype, rdata)) {
                 return Err(unreceivable(&node.name(), rrset.rtype, &why));
             }
+            if let Some(why) = rrset.size_refusal(node.owner()) {
+                return Err(EditError::Invalid(format!("{} at {}: {why}", rrset.rtype, node.name())));
+            }
         }
     }
     Ok(())

@@ -55,6 +55,7 @@ impl Composition {
             zone.set(name, rrsets);
         }
         zone.set_soa(soa, serial);
+        zone.update_digests();
         zone.set_derived_from(Arc::clone(overlay.derived_from().unwrap_or(overlay)));
         Composition { base: base.cloned(), overlay: Arc::clone(overlay), zone: Arc::new(zone), copied }
     }

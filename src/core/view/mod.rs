@@ -15,6 +15,7 @@ mod table;
 #[cfg(test)]
 mod tests;
 mod update;
+mod whole_base;
 
 pub use compose::{differences, preview};
 pub use negative_ttl::negative_ttl_changes;
@@ -25,3 +26,4 @@ pub use serial::{SERIAL_OFFSET, fallen_serials};
 pub use served::{ViewZones, overlay_obstacle};
 pub use table::{View, ViewDraft, ViewEdit, ViewRefusal};
 pub use update::{displaced_by_cname, overlay_changes};
+pub use whole_base::{check_signed_base, check_whole_base};

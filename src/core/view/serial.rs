@@ -30,18 +30,18 @@ impl<'z> ViewSerials<'z> {
         })
     }
 
-    fn has_existed(&self, origin: &Name) -> bool {
+    pub(super) fn has_existed(&self, origin: &Name) -> bool {
         self.zones.get(origin).is_some() || self.deleted.contains_key(origin)
     }
 
     /// Whether the view has had a whole zone, which a secondary may still have.
-    fn was_served(&self, overlay: &Name) -> bool {
+    pub(super) fn was_served(&self, overlay: &Name) -> bool {
         self.has_existed(&overlay.without_view()) || self.zones.get(overlay).is_some_and(|it| !it.inherits_soa())
     }
 }
 
 /// The overlays of these base zones whose serial a change has lowered (RFC 1982), each with the new one. That cannot be avoided if
-/// the base's signature covers its serial, or if the step is 2³¹ or more.
+/// the step is 2³¹ or more.
 pub fn fallen_serials(before: &ZoneSet, after: &ZoneSet, bases: &BTreeSet<Name>) -> BTreeMap<Name, u32> {
     let [before, after] = [before, after].map(ViewSerials::new);
     let origins = after.zones.iter().map(|zone| zone.origin()).chain(after.deleted.keys());

@@ -66,6 +66,14 @@ pub enum ViewRefusal {
     /// The base zone is not edited in the cluster.
     #[error("{0} is a secondary or pre-signed zone, so a view cannot change it")]
     WholeBase(Name),
+    /// A secondary or pre-signed zone would hide the records of this overlay.
+    #[error("{0} would no longer be served, because a view cannot change a secondary or pre-signed zone")]
+    HiddenOverlay(Name),
+    /// A pre-signed zone would lower the serial that the clients of this overlay get, which is the second.
+    #[error(
+        "the serial of {0} would fall from {1}, so its secondaries would keep the old zone; sign with a higher serial"
+    )]
+    FallingSerial(Name, u32),
     /// The base zone is the catalog, or belongs to blocking.
     #[error("{0} is an internal zone, so a view cannot change it")]
     InternalBase(Name),

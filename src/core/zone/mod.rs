@@ -14,6 +14,7 @@
 //! - The layout in memory: `name_entry` and `table`, and `replica::packed`. For large blocklists: `name_set` and `set_head`.
 
 mod alias;
+mod answer_size;
 mod builder;
 mod canonical_order;
 mod case;
@@ -23,6 +24,7 @@ pub mod coexistence;
 mod content;
 mod delta;
 mod difference;
+mod digest;
 #[cfg(test)]
 mod golden;
 mod labels;
@@ -56,6 +58,7 @@ mod view_name;
 mod zone_set;
 
 pub use alias::{ADDRESS_TYPES, Alias, address_in, address_record};
+pub use answer_size::AnswerSize;
 pub use builder::ZoneBuilder;
 pub use case::copy_lower_case;
 pub use catalog_name::catalog_name;

@@ -100,6 +100,11 @@ impl Zone {
         self.derived_from().filter(|written| written.is_overlay())
     }
 
+    /// Gives the zone the observations of another form of the same version.
+    pub(crate) fn share_observations(&mut self, other: &Zone) {
+        self.observations = other.observations.clone();
+    }
+
     /// Marks the zone as derived from another one.
     pub(crate) fn set_derived_from(&mut self, written: Arc<Zone>) {
         (self.observations, self.written) = (written.observations.clone(), Some(written));

@@ -74,19 +74,24 @@ impl Zone {
 /// The bytes that a signature covers: its own data up to the signer's name, and the records in canonical form and order, with the
 /// TTL that it states (RFC 4034 §3.1.8.1, §6).
 pub fn signed_bytes(rrsig: &[u8], owner: &[u8], rrset: Rrset<'_>) -> Vec<u8> {
+    let mut bytes = rrsig.to_vec();
+    append_canonical(&mut bytes, owner, rrset, &rrsig[ORIGINAL_TTL]);
+    bytes
+}
+
+/// Appends the records in canonical form and order, with this TTL in wire form (RFC 4034 §6).
+pub(super) fn append_canonical(bytes: &mut Vec<u8>, owner: &[u8], rrset: Rrset<'_>, ttl: &[u8]) {
     let mut rdatas: Vec<Vec<u8>> = rrset.rdatas().map(|rdata| signed_form(rrset.rtype, rdata)).collect();
     rdatas.sort_unstable();
     rdatas.dedup();
-    let mut bytes = rrsig.to_vec();
     for rdata in rdatas {
         bytes.extend_from_slice(owner);
         bytes.extend(rrset.rtype.0.to_be_bytes());
         bytes.extend(Class::IN.0.to_be_bytes());
-        bytes.extend(&rrsig[ORIGINAL_TTL]);
+        bytes.extend(ttl);
         bytes.extend((rdata.len() as u16).to_be_bytes());
         bytes.extend(rdata);
     }
-    bytes
 }
 
 /// The types with signatures at a name, for its NSEC record (RFC 4034 §4.1.2).

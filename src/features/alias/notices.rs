@@ -26,7 +26,7 @@ const LOOK_AGAIN: Duration = Duration::from_millis(50);
 pub(crate) fn zone_remarks(zone: &Zone, is_foreign: bool) -> Vec<String> {
     let without_address = |Alias { owner, target, .. }| {
         format!(
-            "{owner} has no address here: it is an alias of {target} (TYPE65401) in a secondary or pre-signed zone, and \
+            "address queries for {owner} fail: it is an alias of {target} (TYPE65401) in a secondary or pre-signed zone, and \
              is resolved once the zone is adopted. With `outgoing-axfr-expand-alias=yes`, PowerDNS sends addresses \
              instead of the alias; turn that off before you adopt the zone"
         )
@@ -69,11 +69,12 @@ fn problem(zone: &Zone, Alias { owner, target, .. }: &Alias, note: &AliasObserva
     };
     let is_served = has_address(zone, owner);
     let has_backup = || zone.get(owner.as_wire()).and_then(|it| it.check()).is_some_and(|it| !it.backups.is_empty());
-    let last = |until: &str| match (is_served, note.addresses.is_empty()) {
-        (true, false) => format!("its last addresses are served{until}"),
-        (true, true) => "only its own address records are served".to_owned(),
-        (false, _) if has_backup() => "the backup of its health check is served".to_owned(),
-        (false, _) => "the alias is not answered".to_owned(),
+    let last = match (is_served, note.addresses.is_empty(), note.state) {
+        (true, false, _) => "its last addresses are served",
+        (true, true, _) => "only its own address records are served",
+        (false, ..) if has_backup() => "the backup of its health check is served",
+        (false, _, AliasTarget::Silent(_)) => "address queries get SERVFAIL",
+        (false, ..) => "the alias is not answered",
     };
     if note.target != *target {
         return None; // It was about a former target, and the new one is being looked up.
@@ -82,11 +83,11 @@ fn problem(zone: &Zone, Alias { owner, target, .. }: &Alias, note: &AliasObserva
         AliasTarget::Answers => None,
         AliasTarget::Silent(since_s) => {
             let time = lasting(since_s).map(|time| format!(" for {time}")).unwrap_or_default();
-            Some(format!("{owner} is an alias of {target}, whose lookup has failed{time}: {}", last("")))
+            Some(format!("{owner} is an alias of {target}, whose lookup has failed{time}: {last}"))
         }
         AliasTarget::Missing(since_s) => {
             let none = lasting(since_s).map_or("no address".to_owned(), |time| format!("had no address for {time}"));
-            Some(format!("{owner} is an alias of {target}, which has {none}: {}", last(" for a day")))
+            Some(format!("{owner} is an alias of {target}, which has {none}: {last}"))
         }
         AliasTarget::Circular => Some(format!("the alias {owner} forms a loop, so it has no address")),
     }
@@ -167,7 +168,11 @@ impl AliasFeature {
                 sleep(LOOK_AGAIN).await;
                 continue;
             }
-            let told = added.iter().filter(|owner| !has_address(zone, owner)).map(|owner| {
+            let has_failed = |owner: &Name| {
+                let observation = alias_at(owner).and_then(|alias| zone.alias_observation(&alias));
+                observation.is_some_and(|it| matches!(it.state, AliasTarget::Silent(_)))
+            };
+            let told = added.iter().filter(|owner| !has_address(zone, owner) || has_failed(owner)).map(|owner| {
                 let problem = alias_at(owner).and_then(|it| self.alias_problem(&zones, zone, &it));
                 problem.unwrap_or_else(|| format!("{owner} has no address yet; `grapevine status` warns if that lasts"))
             });

@@ -171,9 +171,9 @@ impl ViewsFeature {
     }
 }
 
-/// The warnings about the views in which a new or pre-signed zone has a lower serial than before.
+/// The warnings about the views in which a new zone has a lower serial than before.
 fn serial_warnings(Effect { before, zones, edits, .. }: &Effect<'_>) -> Vec<Diagnostic> {
-    let with_own_serial = edits.iter().filter(|it| it.is_created || it.is_deployed && it.zone.is_signed());
+    let with_own_serial = edits.iter().filter(|it| it.is_created);
     let bases = BTreeSet::from_iter(with_own_serial.map(|it| it.zone.origin().without_view()));
     if bases.is_empty() || zones.views().names().is_empty() {
         return Vec::new();

@@ -206,7 +206,7 @@ fn an_edit_of_a_large_zone_reports_its_outdated_zonemd_record() {
     let scene = Scene::new();
     let mut node = scene.node("node");
     let hosts: String = (0..30_000).map(|host| format!("host{host} A 10.4.{}.{}\n", host >> 8, host & 255)).collect();
-    node.save("a.test", &format!("{HEAD}@ ZONEMD 1 1 1 {}\n{hosts}", "ab".repeat(48)));
+    node.save("a.test", &format!("{HEAD}@ ZONEMD 1 1 241 {}\n{hosts}", "ab".repeat(48)));
     node.start();
     until("the marker", || node.read_file("a.test").contains("; grapevine:"));
     node.told(&["record", "add", "a.test", "new", "A", "10.4.0.2"]);

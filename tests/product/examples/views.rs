@@ -60,6 +60,7 @@ fn the_serial_of_a_view_rises_when_a_primary_supplies_its_base_with_a_lower_one(
     let scene = Scene::new();
     let node = scene.serving_node("one");
     node.run_all("view add inside 127.1.0.0/16\nrecord add example.test www A 10.0.0.1 --view inside");
+    node.run("record remove example.test www --view inside");
     let serial = |client| serial_for(&node, client, ORIGIN);
     for given in [2_027_010_100, 2_027_010_099, 5, u32::MAX - 5, (1 << 31) - 9, 7, 1] {
         let before = serial(INSIDE).expect("the view has the zone");
@@ -74,7 +75,7 @@ fn the_serial_of_a_view_rises_when_a_primary_supplies_its_base_with_a_lower_one(
 }
 
 #[test]
-fn a_change_that_lowers_the_serial_of_a_view_says_so() {
+fn a_change_that_lowers_the_serial_of_a_view_is_refused_or_says_so() {
     let directory = tempfile::tempdir().expect("a directory");
     let [high, highest] = [3_000_000_000, u32::MAX].map(|serial| {
         let path = directory.path().join(format!("{serial}.zone"));
@@ -85,7 +86,7 @@ fn a_change_that_lowers_the_serial_of_a_view_says_so() {
     let (low, signed) = ("tests/product/inputs/a.zone", "tests/product/inputs/p0.example.zone");
     let (in_view, base) = ("zone add p0.example --view inside --ns ns.test.", format!("apply p0.example {highest}"));
     for (first, file, falls) in
-        [(in_view, signed, true), (&base, signed, true), (in_view, &high, true), (in_view, low, false)]
+        [(in_view, signed, false), (&base, signed, false), (in_view, &high, true), (in_view, low, false)]
     {
         let node = Scene::new().serving_node("one");
         node.run_all(&format!("view add inside 127.1.0.0/16\n{first}"));
@@ -98,7 +99,7 @@ fn a_change_that_lowers_the_serial_of_a_view_says_so() {
         assert_eq!(after.wrapping_sub(before) >= 1 << 31, falls, "{file}: {before}, then {after}");
         let advice = format!("{after}, and then keep their old zone; force a full transfer");
         assert!(outputs.iter().all(|output| output.contains(&advice) == falls), "{file}: {outputs:?}");
-        assert_eq!(said(&["status"]).contains(&advice), file == signed, "{file}");
+        assert!(outputs.iter().all(|it| it.contains("would no longer be served") == (file == signed)), "{outputs:?}");
     }
 }
 

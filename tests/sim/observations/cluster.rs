@@ -155,7 +155,7 @@ impl Cluster {
     /// Derives a node's zone, and checks that an IXFR would start from the version that it has served before.
     fn serve(&mut self, node: usize) {
         let (machine, observer) = (&self.world.machines[node], &mut self.observers[node]);
-        let zone = Arc::clone(observer.derived.of(&machine.served).get(&origin(ORIGIN)).expect("the zone"));
+        let zone = Arc::clone(observer.derived.of(&machine.served, |_| false).get(&origin(ORIGIN)).expect("the zone"));
         if observer.served.last().is_some_and(|last| last.version() == zone.version()) {
             return;
         }

@@ -154,8 +154,16 @@ fn a_file_without_soa_or_without_ns_is_refused() {
 }
 
 #[test]
-fn a_zone_digest_for_another_serial_is_a_warning() {
+fn an_rrset_that_exceeds_a_message_is_a_fault() {
+    let pool = |count| String::from_iter((0..count).map(|host| format!("pool A 10.9.{}.{}\n", host / 256, host % 256)));
+    assert_eq!(levels(&pool(4000)), []);
+    assert!(matches!(levels(&pool(5000))[..], [(Level::Fault, _)]));
+}
+
+#[test]
+fn an_outdated_zone_digest_is_a_warning_unless_the_nodes_compute_it() {
     let digest = "ab".repeat(48);
     assert_eq!(levels(&format!("@ ZONEMD 1 1 1 {digest}\n")), []);
-    assert_eq!(levels(&format!("@ ZONEMD 0 1 1 {digest}\n")), [(Level::Warning, 5)]);
+    assert_eq!(levels(&format!("@ ZONEMD 0 1 1 {digest}\n")), []);
+    assert_eq!(levels(&format!("@ ZONEMD 0 1 241 {digest}\n")), [(Level::Warning, 5)]);
 }

@@ -8,7 +8,7 @@ use crate::node::{Applied, Command, CommandError, ConfigChange, Detail, DirectEd
 use crate::replica::{EditOrigin, EditSource, Replacement, Staged, WholeSource};
 use crate::secondary::{MirroredZone, lists_member};
 use crate::tables::RowId;
-use crate::view::ViewRefusal;
+use crate::view::{View, ViewRefusal, check_signed_base};
 use crate::zone::{Change, Name, RecordType, Zone};
 
 impl NodeState {
@@ -93,10 +93,17 @@ impl NodeState {
         source.origin == EditOrigin::Transfer && !is_mirrored()
     }
 
-    /// Refuses the content of a new or whole zone that is pre-signed, and is an overlay or has CHECK records.
+    /// Refuses the content of a new or whole zone that is pre-signed, and is an overlay, would hide one, or has CHECK records.
     pub(in crate::node) fn check_new_zone(&self, content: &Zone) -> Result<(), CommandError> {
         if content.is_overlay() && content.is_signed() {
             return Err(CommandError::Decision(ViewRefusal::OnlyRecords(content.origin().clone()).into()));
+        }
+        let origin = content.origin();
+        // The renewal of signatures must not wait for an overlay that a merge has hidden.
+        if content.is_signed() && !self.replica.is_whole(origin) {
+            let views = Vec::from_iter(self.newest_tables().all::<View>().map(|view| view.name.clone()));
+            check_signed_base(self.replica.served(), &views, origin, content.soa().serial)
+                .map_err(|refusal| CommandError::Decision(refusal.into()))?;
         }
         let is_checked = |name: &&Name| content.get(name.as_wire()).is_some_and(|entry| entry.check().is_some());
         let Some(name) = content.checked_names().find(is_checked).filter(|_| content.is_signed()) else {
@@ -109,6 +116,9 @@ impl NodeState {
 
     /// Works out the changes that a new version of a whole zone would make, and makes none.
     pub(super) fn try_replace(&self, content: &Zone, from: WholeSource) -> Result<Applied, CommandError> {
+        if from == WholeSource::Signer {
+            self.check_new_zone(content)?;
+        }
         let zone = content.origin();
         let changed = self.replica.may_replace(content, from).map_err(|error| refusal(error, zone))?;
         Ok(detailed(self, zone, changed, self.replacement_detail(content)))

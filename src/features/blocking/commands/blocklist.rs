@@ -24,7 +24,7 @@ use crate::tables::IgnoredRecord;
 pub(crate) enum BlocklistCommand {
     /// Subscribes to a list: a hosts file, a domain list, Adblock rules, or a response policy zone (RPZ)
     Add(AddArgs),
-    /// Refreshes lists now, and accepts them even if they have become much shorter
+    /// Refreshes lists now, and accepts those that were refused for having become much shorter
     Refresh {
         /// The lists to refresh; all by default
         #[arg(value_name = "NAME")]
