@@ -45,12 +45,13 @@ start() {
     exit 1
 }
 
-# A command of a page for this machine.
+# A command of a page for this machine, which has only loopback addresses and reaches no upstream.
 here() {
     sed -E -e 's|^target/release/||; s/^grapevine serve/grapevine config/' \
         -e "s|@(127\.0\.0\.1 -p 5300\|192\.0\.2\.1 )|@127.0.0.1 -p $port |; s|@192\.0\.2\.53|@127.0.0.1 -p $((port + 3))|" \
         -e "s|(zone mirror .*\|--from )192\.0\.2\.53|\1127.0.0.1:$((port + 3))|" \
         -e "s#https?://(192\.0\.2\.1|dns\.example\.net):8053#http://127.0.0.1:$((port + 2))#g" \
+        -e 's/zone publish .*--notify.*/& --at 192.0.2.1:53/; s/settings set resolver\.upstreams root$/& --yes/' \
         -e "s#https://example\.net/hosts\.txt#hosts.txt#; s#/(var|etc)/#$work/\1/#g" <<<"$1"
 }
 

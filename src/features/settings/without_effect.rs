@@ -30,8 +30,9 @@ impl SettingsFeature {
 
     /// The reason against replacing the cluster's upstreams, if none of the new ones responds to this node.
     pub(super) async fn silent_upstreams(&self, change: &ClusterSetting) -> Option<String> {
-        // The first upstreams replace nothing that works, so they can wait for the network.
-        let is_switch = change.key == "resolver.upstreams" && strings(change.before.as_deref()).next().is_some();
+        // Upstreams that replace none can wait for the network.
+        let kept = BTreeSet::from_iter(strings(change.value.as_deref()));
+        let is_switch = change.key == "resolver.upstreams" && strings(change.before.as_deref()).any(|it| !kept.contains(&it));
         let new = self.settings.resolver_with(change.value.as_deref().filter(|_| is_switch)?)?;
         let (fallback, single_label, routes) = Default::default();
         let new = ResolverSettings { fallback, single_label, routes, ..new };

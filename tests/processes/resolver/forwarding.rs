@@ -109,7 +109,7 @@ fn fallback_upstreams_see_only_the_queries_without_a_response() {
     let itself = format!("localhost:{}", node.dns.port());
     for dead in [free_address().to_string(), itself] {
         assert!(
-            said(&node.ctl(&["settings", "set", "resolver.upstreams", &dead])).contains("used by 0 of 1"),
+            said(&node.ctl(&["settings", "set", "resolver.upstreams", &dead, "--yes"])).contains("used by 0 of 1"),
             "{dead}"
         );
     }
