@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ipnet::IpNet;
 
 use super::file::{ConfigText, unknown_setting};
-use super::settings::RESOLVER_UPSTREAMS;
-use super::settings::{DATA, DNS_LISTEN, SETTINGS};
+use super::settings::{DATA, DNS_LISTEN, RESOLVER_UPSTREAMS, SETTINGS};
 use super::{Config, ConfigErrors, Setting, SettingPlace};
 use crate::net::allowed_networks;
 use crate::resolver::ResolverSettings;

@@ -227,7 +227,9 @@ impl ZoneState {
                 rdatas.remove(key.rdata.as_wire());
             }
             rdatas.extend(added);
-            if let Some(why) = AnswerSize::of(owner.as_wire(), rdatas).refusal(*rtype).filter(|_| has_new) {
+            if let Some(why) =
+                AnswerSize::compressed(owner.as_wire(), *rtype, rdatas).refusal(*rtype).filter(|_| has_new)
+            {
                 return Err(EditError::Invalid(format!("{rtype} at {owner}: {why}")));
             }
         }

@@ -9,7 +9,7 @@ const RECORD_OVERHEAD: usize = 12;
 /// The longest message.
 const MAX_MESSAGE: usize = u16::MAX as usize;
 
-/// The bytes of a response, without compression of the names in its rdata.
+/// The bytes of a response.
 #[derive(Clone, Copy, Debug)]
 pub struct AnswerSize(usize);
 
@@ -24,7 +24,12 @@ impl AnswerSize {
         rdatas.into_iter().fold(AnswerSize::new(owner), |mut size, rdata| size.add(rdata))
     }
 
-    /// Counts a record, and returns the new size.
+    /// The same with the best compression of the names in their rdata.
+    pub fn compressed<'r>(owner: &[u8], rtype: RecordType, rdatas: impl IntoIterator<Item = &'r [u8]>) -> AnswerSize {
+        AnswerSize::of(owner, rdatas.into_iter().map(|rdata| shortest(rtype, rdata)))
+    }
+
+    /// Counts a record without compression of its rdata, and returns the new size.
     pub fn add(&mut self, rdata: &[u8]) -> AnswerSize {
         self.0 += RECORD_OVERHEAD + rdata.len();
         *self
@@ -49,6 +54,16 @@ impl AnswerSize {
 impl Rrset<'_> {
     /// Why the RRset is too large, if it is.
     pub fn size_refusal(self, owner: &[u8]) -> Option<String> {
-        AnswerSize::of(owner, self.rdatas()).refusal(self.rtype)
+        AnswerSize::compressed(owner, self.rtype, self.rdatas()).refusal(self.rtype)
     }
+}
+
+/// As many bytes of an rdata as remain if its name becomes one label and a pointer.
+fn shortest(rtype: RecordType, rdata: &[u8]) -> &[u8] {
+    let name_at = match rtype {
+        RecordType::NS | RecordType::PTR => 0,
+        RecordType::MX => 2,
+        _ => return rdata,
+    };
+    rdata.get(name_at).and_then(|label| rdata.get(..name_at + 1 + usize::from(*label) + 2)).unwrap_or(rdata)
 }

@@ -118,6 +118,9 @@ impl ChangesQuery {
     }
 }
 
+/// How many entries before a page are searched for undos of its changes. Otherwise paging would take quadratic time.
+const UNDO_DISTANCE: u64 = 500;
+
 /// The changes that the entries so far have undone.
 #[derive(Default)]
 struct UndoneChanges(BTreeSet<ChangeKey>);
@@ -149,7 +152,7 @@ pub(crate) async fn changes(
             }
             (number <= before).then_some(())
         };
-        shared.cluster.search_history(None, None, visit).await?;
+        shared.cluster.search_history(None, before.checked_add(UNDO_DISTANCE), visit).await?;
     }
     loop {
         let count = if query.is_any() { limit } else { MAX_CHANGES };

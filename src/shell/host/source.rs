@@ -83,7 +83,7 @@ pub(super) fn bind_source(socket: &Socket, server: IpAddr) {
     }
 }
 
-/// The first own address that can replace the kernel's `default`. One on another interface, or in another private network, may have
+/// The kernel's `default`, or the first own address that can replace it. One on another interface, or in another private network, may have
 /// no return path.
 fn choose(own: &[IpAddr], links: &[Link], default: IpAddr, server: IpAddr) -> Option<SourceAddress> {
     let (link, network) =
@@ -103,7 +103,7 @@ fn choose(own: &[IpAddr], links: &[Link], default: IpAddr, server: IpAddr) -> Op
         is_default: it.addr() == default,
         is_on_link: it.contains(&server),
     };
-    fitting.map(source).min_by_key(|source| !source.is_on_link)
+    fitting.map(source).min_by_key(|source| (!source.is_on_link, !source.is_default))
 }
 
 #[cfg(test)]
@@ -127,6 +127,7 @@ mod tests {
             ("10.8.0.1 10.0.0.11", "10.0.0.1", "192.0.2.1", Some("10.0.0.11")),
             ("10.9.9.9", "10.0.0.1", "192.0.2.1", Some("10.9.9.9")),
             ("10.9.9.9 10.0.0.1", "10.0.0.1", "10.0.0.2", Some("10.0.0.1")),
+            ("10.0.0.11 10.0.0.1", "10.0.0.1", "192.0.2.1", Some("10.0.0.1")),
             ("fd00::53 2a00::53", "2a00::1", "2a01::1", Some("2a00::53")),
             ("10.8.0.1 10.5.0.1 10.0.0.99", "10.0.0.1", "192.0.2.1", None),
             ("10.0.0.11 fd00::53", "2a00::1", "2a01::1", None),

@@ -161,7 +161,9 @@ impl Updates {
             None if failure.is_logged || is_unmet || !is_known => return,
             None => &failure.reason,
         };
-        if self.is_news(format!("{requester} update {zone}: {reason}")) {
+        // Unknown clients share one entry, so that they cannot fill the list.
+        let client = if is_known { requester.to_string() } else { String::new() };
+        if self.is_news(format!("{client} update {zone}: {reason}")) {
             tracing::warn!(%zone, by = %requester, "an update was refused: {reason}");
         }
     }

@@ -193,6 +193,10 @@ fn an_rrset_that_exceeds_a_message_is_refused() {
     }
     assert_eq!(node.lookup("pool.example.test", "A").len(), 4000);
     node.told(&["record", "set", ORIGIN, &pool(1000..5000)]);
+    let names = String::from_iter(
+        (0..1500).map(|it| format!("list 60 PTR h{it}.a-long-domain-that-a-message-compresses.test.\n")),
+    );
+    node.told(&["record", "add", ORIGIN, &names]);
 }
 
 #[test]
