@@ -8,7 +8,7 @@ use super::clients::Acls;
 use super::match_clients::{MatchClients, are_all_addresses, common, first_matched};
 use super::syntax::Statement;
 use super::view_reach::ViewReach;
-use crate::access::AccessRule;
+use crate::access::{AccessRule, ClientAction};
 use crate::zone::Name;
 
 /// The clients that may query a zone.
@@ -62,6 +62,26 @@ impl QueryClients {
             *networks = own;
         }
         clients
+    }
+
+    /// A rule of the zone, for those of its clients that BIND permits. It refuses the updates of a client that may not query.
+    pub(super) fn limit(&self, rule: AccessRule) -> Vec<AccessRule> {
+        let permitted =
+            |networks: &[IpNet]| rule.network().map_or_else(|| networks.to_vec(), |own| common(&[own], networks));
+        let with_key = |key: &Name, networks: &[IpNet]| match are_all_addresses(networks) {
+            true => vec![rule.for_key(key, rule.network())],
+            false => permitted(networks).into_iter().map(|network| rule.for_key(key, Some(network))).collect(),
+        };
+        match rule.key() {
+            _ if rule.action() != ClientAction::Update => vec![rule],
+            Some(key) => with_key(key, self.networks.get(&Some(key.clone())).map_or(self.unsigned(), Vec::as_slice)),
+            None => {
+                let unsigned = permitted(self.unsigned());
+                let keys = self.networks.iter().filter(|(_, networks)| permitted(networks) != unsigned);
+                let signed = keys.filter_map(|(key, networks)| Some(with_key(key.as_ref()?, networks))).flatten();
+                unsigned.iter().filter_map(|network| rule.for_view(Some(*network), None)).chain(signed).collect()
+            }
+        }
     }
 
     fn unsigned(&self) -> &[IpNet] {

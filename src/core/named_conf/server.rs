@@ -87,8 +87,9 @@ impl BindServer {
             let zone = shared.and_then(|view| in_view(statements, view, &origin)).unwrap_or(zone);
             let settings = [zone.block(), of_view, options];
             let source = source(&origin, zone, &settings, &remotes, &mut left_out);
+            let mut own_rules = Vec::new();
             if !matches!(&source, ZoneSource::Nothing(why) if !why.is_transferable()) {
-                found.extend(rules(&origin, &settings, &acls, &mut left_out));
+                own_rules = rules(&origin, &settings, &acls, &mut left_out);
                 zone.block().iter().for_each(|statement| left_out.add_statement(statement, Some(&origin)));
                 if let Some(list) = inherited(&settings, "also-notify") {
                     let servers: Vec<String> = remotes.servers(list).iter().map(notified).collect();
@@ -103,11 +104,14 @@ impl BindServer {
             let restricts = |name, clients: &MatchClients| {
                 inherited(&settings, name).is_some_and(|it| !clients.are_admitted_by(it.block(), &acls))
             };
+            let by_query = QueryClients::of(inherited(&settings, "allow-query"), &acls);
+            let is_limited = restricts("allow-query", &clients);
+            found.extend(
+                own_rules.into_iter().flat_map(|rule| if is_limited { by_query.limit(rule) } else { vec![rule] }),
+            );
             let (is_restricted, clients) = match restricts("allow-query-on", &MatchClients::all()) {
                 true => (true, QueryClients::unknown("allow-query-on")),
-                false => {
-                    (restricts("allow-query", &clients), QueryClients::of(inherited(&settings, "allow-query"), &acls))
-                }
+                false => (is_limited, by_query),
             };
             zones.push(BindZone {
                 origin,

@@ -14,7 +14,9 @@ use super::report::SignedZone;
 use super::state::{DnssecFeature, now_s};
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller, read};
-use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
+use crate::dnssec::{
+    Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, public_key, wanted_keys,
+};
 use crate::host::{random, wall_ms};
 use crate::replica::{EditSource, TAKEN_OVER};
 use crate::text::capitalised;
@@ -112,7 +114,11 @@ pub(crate) async fn sign(
     let (now_s, stored) = (now_s(), dnssec.cluster.zones.load().get(&origin).cloned());
     let is_signed = zone.signed || stored.as_ref().is_some_and(|zone| zone.is_signed());
     if let Some(known) = dnssec.present_plan(&origin)? {
-        if !request.keys.is_empty() || algorithm.is_some() || request.zone_key {
+        // The keys of a deleted zone sign the next one, so an import that is repeated finds its own.
+        let is_known =
+            |text: &String| public_key(text).is_some_and(|key| known.keys.iter().any(|it| it.key.dnskey() == key));
+        let has_other_keys = !request.keys.is_empty() && !request.keys.iter().all(is_known);
+        if has_other_keys || algorithm.is_some() || request.zone_key {
             return Err(refused(format!(
                 "{origin} has keys already; `grapevine dnssec roll {origin}` starts a key rollover"
             )));

@@ -73,9 +73,12 @@ impl DnssecFeature {
     }
 }
 
-/// Checks that the keys in a request can sign a zone that is not in the cluster yet.
-pub(crate) fn check_keys(zone: &Zone, request: &SignZone) -> Result<(), String> {
-    for_zone(zone.origin(), Some(zone), request).map(drop)
+/// The keys of a request that sign a zone which is not in the cluster yet. If the zone is signed, it has exactly those.
+pub(crate) fn keys_in_use(zone: &Zone, request: SignZone) -> Result<SignZone, String> {
+    let given = for_zone(zone.origin(), Some(zone), &request)?;
+    let is_used = |text: &String| public_key(text).is_none_or(|key| given.keys.iter().any(|it| it.key.dnskey() == key));
+    let (keys, key_names) = request.keys.into_iter().zip(request.key_names).filter(|(text, _)| is_used(text)).unzip();
+    Ok(SignZone { keys, key_names, ..request })
 }
 
 fn for_zone(origin: &Name, zone: Option<&Zone>, request: &SignZone) -> Result<GivenKeys, String> {

@@ -21,7 +21,7 @@ mod views;
 mod warnings;
 
 pub use handlers::{RollKey, SignZone, UnsignZone};
-pub(crate) use import::check_keys;
+pub(crate) use import::keys_in_use;
 pub(crate) use key_files::{keys_by_zone, read_keys};
 pub use report::SignedZone;
 pub(crate) use report::ds_text;

@@ -32,7 +32,8 @@ impl SettingsFeature {
     pub(super) async fn silent_upstreams(&self, change: &ClusterSetting) -> Option<String> {
         // Upstreams that replace none can wait for the network.
         let kept = BTreeSet::from_iter(strings(change.value.as_deref()));
-        let is_switch = change.key == "resolver.upstreams" && strings(change.before.as_deref()).any(|it| !kept.contains(&it));
+        let is_switch =
+            change.key == "resolver.upstreams" && strings(change.before.as_deref()).any(|it| !kept.contains(&it));
         let new = self.settings.resolver_with(change.value.as_deref().filter(|_| is_switch)?)?;
         let (fallback, single_label, routes) = Default::default();
         let new = ResolverSettings { fallback, single_label, routes, ..new };

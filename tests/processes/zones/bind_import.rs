@@ -137,14 +137,10 @@ fn a_private_zone_in_the_raw_format_is_imported_with_its_journal() {
         update-policy { grant dhcp subdomain a.test A MX TXT; }; };"#;
     let it = Migration::start(zone, "named-compilezone -F raw -o a.raw a.test a.db");
     assert!(UPDATES.iter().all(|lines| it.update(it.at, CLIENTS[0], lines)));
-    let output = it.import(&[]);
-    assert!(output.status.success(), "{}", said(&output));
-    for (client, question) in
-        CLIENTS.into_iter().flat_map(|client| ["pc.a.test A", "a.test AXFR"].map(|it| (client, it)))
-    {
-        let [expected, found] = [it.at, it.node.dns].map(|server| records(&query(server, client, question), question));
-        assert_eq!(found, expected, "{question} from {client}");
-    }
+    it.assert_same();
+    it.node.told(&["access", "add", "127.2.0.0/16 query a.test"]);
+    let again = said(&it.import(&[]));
+    assert!(again.contains("access remove 127.2.0.0/16 query a.test.") && again.contains("--yes"), "{again}");
 }
 
 #[test]
@@ -166,10 +162,16 @@ fn a_dynamic_zone_with_signatures_in_its_file_keeps_its_keys_and_accepts_updates
         r#"zone a.test { type primary; file "a.db.signed"; auto-dnssec maintain; allow-update { key dhcp; }; };"#;
     let it = Migration::start(
         zone,
-        "dnssec-keygen -a 13 -f KSK a.test; dnssec-keygen -a 13 a.test; dnssec-signzone -S -o a.test a.db",
+        "dnssec-keygen -a 13 -f KSK a.test; dnssec-keygen -a 13 a.test; dnssec-signzone -S -o a.test a.db
+         dnssec-keygen -a 13 -f KSK -G a.test",
     );
     assert!(UPDATES.iter().all(|lines| it.update(it.at, CLIENTS[0], lines)));
     it.assert_same();
+    it.assert_valid(false);
+    it.node.told(&["zone", "remove", "a.test", "--yes"]);
+    let again = it.import(&[]);
+    assert!(again.status.success(), "{}", said(&again));
+    until("the signatures", || query(it.node.dns, CLIENTS[0], "+dnssec www.a.test").contains("RRSIG"));
     it.assert_valid(false);
 }
 

@@ -296,7 +296,9 @@ fn an_import_from_files_takes_over_rights_and_names_the_rest() {
     write("named.conf.local", zone("b.test", ""));
     let node = &cluster.nodes[0];
     let done = node.told(&["zone", "import", text(&scene.path("named.conf")), "--yes"]);
-    for part in ["2 zones imported", "rule: ext. update a.test.", "key rndc-key: ", "10.0.0.0/8 query a.test."] {
+    for part in
+        ["2 zones imported", "rule: 10.0.0.0/8#ext. update a.test.", "key rndc-key: ", "10.0.0.0/8 query a.test."]
+    {
         assert!(done.contains(part), "{part} is not in {done}");
     }
     until("the zones", || dig(cluster.nodes[1].dns, &["+short", "www.b.test"]).contains("192.0.2.80"));

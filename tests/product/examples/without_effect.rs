@@ -63,6 +63,11 @@ fn imported_upstreams_replace_those_of_the_cluster_after_a_confirmation() {
     node.run(&format!("{import} --yes"));
     assert!(upstreams().contains(UPSTREAM) && !upstreams().contains("100.77"), "{}", upstreams());
 
+    node.run("local add nas.lan A 10.0.0.1");
+    fs::write(&file, "no-hosts\nhost-record=nas.lan,10.0.0.2\n").expect("writable");
+    assert_refused(node, &import, "nas.lan. A 10.0.0.1");
+    fs::write(&file, format!("no-resolv\nno-hosts\nserver={SILENT}\n")).expect("writable");
+    assert_refused(node, &import, "none of the new upstreams responds");
     fs::write(&file, "no-hosts\naddress=/ads.example/\nconf-file=absent.conf\n").expect("writable");
     assert_refused(node, &import, "absent.conf");
     assert!(node.run(&format!("{import} --dry-run")).starts_with("1 item lost or replaced"));

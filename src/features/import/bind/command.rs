@@ -7,6 +7,7 @@ use anyhow::{anyhow, bail};
 
 use super::plan::{Plan, Transfer};
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, print};
+use crate::features::access::RULES;
 use crate::features::zones::read;
 use crate::named_conf::{BindServer, expand, parse, read_all_views, read_one_view};
 use crate::text::{plural, text_of};
@@ -52,7 +53,12 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
     }
     let directory = server.directory.as_ref().map_or_else(|| home.clone(), |path| home.join(path));
     let transfer = args.from.clone().map(|address| Transfer { address, key: args.key.clone() });
-    let plan = Plan::new(server, views, &directory, transfer.as_ref());
+    let mut plan = Plan::new(server, views, &directory, transfer.as_ref());
+    match args.control.ask(RULES) {
+        // A preview needs no node.
+        Err(_) if args.dry_run => {}
+        existing => plan.compare_rules(&existing?),
+    }
     print(&plan.preview(args.verbose))?;
     if args.dry_run {
         return Ok(Exit::Ok);

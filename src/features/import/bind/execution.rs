@@ -10,7 +10,7 @@ use crate::access::AccessRule;
 use crate::cli::{CommandFailure, Exit, ask, print};
 use crate::client::ControlClient;
 use crate::features::access::{ADD_TSIG_KEYS, AddKeys, SharedKey};
-use crate::features::dnssec::handlers::{SIGN, SIGNED_ZONES};
+use crate::features::dnssec::handlers::SIGN;
 use crate::features::history::{COMMIT_SET, ChangeSet, OneChange};
 use crate::features::secondary::MIRROR;
 use crate::features::zones::{DECLARE_ZONE, DeclareRequest};
@@ -105,12 +105,8 @@ impl Execution<'_> {
 
     /// Signs zones with their keys. A new zone that cannot be signed is deleted again, because it would be bogus.
     fn sign(&mut self, plan: &Plan) -> Result<(), CommandFailure> {
-        if plan.signings.is_empty() {
-            return Ok(());
-        }
-        let signed = HashSet::<Name>::from_iter(ask(self.client.send(SIGNED_ZONES))?.into_iter().map(|it| it.zone));
         for (origin, keys) in &plan.signings {
-            if self.refused_zones.contains(origin) || signed.contains(origin) && !self.created.contains(origin) {
+            if self.refused_zones.contains(origin) {
                 continue;
             }
             let result = ask(self.client.send(SIGN.with(&Some(keys.clone())).of(origin)));

@@ -8,7 +8,7 @@ use super::privacy::PrivateImports;
 use super::signing::KeySearch;
 use super::views::overlay_text;
 use super::zone_file::StoredZone;
-use crate::access::{AccessRule, TsigKey};
+use crate::access::{AccessRule, ClientAction, TsigKey};
 use crate::features::dnssec::SignZone;
 use crate::features::secondary::MirrorRequest;
 use crate::named_conf::{BindServer, BindZone, ZoneSource};
@@ -43,6 +43,8 @@ pub(super) struct Plan {
     pub(super) steps: Vec<(Name, Step)>,
     /// The keys of each zone that the cluster signs from now on.
     pub(super) signings: BTreeMap<Name, SignZone>,
+    /// The key files of each zone in the first view that has it.
+    key_names: HashMap<Name, Vec<String>>,
     pub(super) rules: Vec<AccessRule>,
     pub(super) private: PrivateImports,
     /// The records, signatures, restrictions and rights that are lost or widened. They need a confirmation.
@@ -86,28 +88,24 @@ impl Plan {
     ) -> Step {
         let (origin, base) = (&zone.origin, zone.origin.without_view());
         let read = StoredZone::read(&base, directory, file, &zone.storage).and_then(|mut stored| {
+            let signing = keys.find(&stored, directory, &zone.storage);
+            if stored.zone.is_signed() && matches!(signing, Ok(Some(_))) {
+                stored.remove_signatures()?;
+            }
             if let Some(base) = bases.get(&base).and_then(Option::as_ref) {
                 stored.text = overlay_text(origin, base, &stored.zone)?;
                 stored.lost_layout = Some("a view keeps only its differences");
             }
-            Ok(stored)
+            Ok((stored, signing))
         });
-        let stored = match read {
-            Ok(stored) => stored,
+        let (stored, signing) = match read {
+            Ok(read) => read,
             Err(problem) => {
                 self.losses.push(format!("zone {origin}: {problem}"));
                 return Step::Unreadable;
             }
         };
-        match keys.find(&stored, directory, &zone.storage) {
-            Ok(None) => {}
-            Ok(Some(found)) if self.signings.get(&base).is_some_and(|other| other.key_names != found.key_names) => {
-                self.losses
-                    .push(format!("the DNSSEC keys of {origin}: all views of a zone are signed with the same keys"));
-            }
-            Ok(Some(found)) => drop(self.signings.insert(base.clone(), found)),
-            Err(loss) => self.losses.push(loss),
-        }
+        self.add_signing(zone, signing);
         let StoredZone { file, zone, text, lost_layout, lost_updates, .. } = stored;
         self.losses.extend(lost_updates);
         let layout =
@@ -117,6 +115,43 @@ impl Plan {
             *kept = Some(zone);
         }
         Step::Create { file, text }
+    }
+
+    /// Records the keys of a zone, or why it lacks them. All views of a zone are signed alike.
+    fn add_signing(&mut self, BindZone { origin, storage, .. }: &BindZone, signing: Result<Option<SignZone>, String>) {
+        let base = origin.without_view();
+        let found = signing.map_err(|loss| self.losses.push(loss)).unwrap_or_default();
+        let names = found.as_ref().map(|keys| keys.key_names.clone()).unwrap_or_default();
+        if *self.key_names.entry(base.clone()).or_insert_with(|| names.clone()) != names {
+            self.losses.push(format!(
+                "the views of {base} differ in their signing, and are all signed with the same keys here"
+            ));
+        }
+        if found.is_some() && !storage.is_signed {
+            self.losses.push(format!(
+                "the program that signs the file of {origin}: the cluster signs the zone with the keys beside it from now on"
+            ));
+        }
+        if let Some(keys) = found {
+            self.signings.entry(base).or_insert(keys);
+        }
+    }
+
+    /// Lists the rules that the cluster has for the imported zones, and BIND lacks.
+    pub(super) fn compare_rules(&mut self, existing: &[String]) {
+        let planned = HashSet::<String>::from_iter(self.rules.iter().map(ToString::to_string));
+        let imported = self.imported_zones();
+        let is_for_imported = |rule: &AccessRule| rule.zone().is_some_and(|zone| imported.contains(zone));
+        let other = existing
+            .iter()
+            .filter(|rule| !planned.contains(*rule) && rule.parse().is_ok_and(|it| is_for_imported(&it)));
+        self.losses.extend(other.map(|rule| {
+            format!("the cluster keeps a rule that BIND lacks; `grapevine access remove {rule}` removes it")
+        }));
+    }
+
+    fn imported_zones(&self) -> HashSet<Name> {
+        self.steps.iter().filter(|(_, step)| step.is_import()).map(|(origin, _)| origin.without_view()).collect()
     }
 
     /// The step for any other zone.
@@ -192,14 +227,18 @@ impl Plan {
             if left_out.is_loss() { &mut self.losses } else { &mut self.notes }.push(with_advice(left_out));
         }
         // The rules of any other zone would apply to the cluster's zone with that name.
-        let (imported, skipped): (Vec<_>, Vec<_>) = self.steps.iter().partition(|(_, step)| step.is_import());
-        let imported = HashSet::<Name>::from_iter(imported.iter().map(|(origin, _)| origin.without_view()));
-        let overlays = HashSet::<&Name>::from_iter(skipped.iter().map(|(origin, _)| origin).filter(|it| it.has_view()));
+        let (imported, skipped) = (self.imported_zones(), self.steps.iter().filter(|(_, step)| !step.is_import()));
+        let overlays = HashSet::<&Name>::from_iter(skipped.map(|(origin, _)| origin).filter(|it| it.has_view()));
         rules.retain(|rule| {
             let is_skipped = |zone: &Name| zone.in_view(rule.view()).is_ok_and(|it| overlays.contains(&it));
             rule.zone().is_some_and(|zone| imported.contains(zone) && !is_skipped(zone))
         });
         rules.extend(self.private.rules());
+        if !imported.is_empty() && rules.iter().all(|rule| rule.action() != ClientAction::Transfer) {
+            let note = "without allow-transfer, BIND before 9.20 lets every client transfer zones; allow each secondary with \
+                        `grapevine access add ADDRESS transfer ZONE`";
+            self.notes.push(note.to_owned());
+        }
         for (name, why) in &keys.unusable {
             let key = name.parse::<Name>().ok();
             let is_followed = |(_, step): &(Name, Step)| matches!(step, Step::Mirror(request) if request.key == key);

@@ -45,7 +45,7 @@ impl Plan {
             Step::Skip(why) => return format!("skip, because {why}"),
             Step::Unreadable => return "skip, because its file cannot be used".to_owned(),
         };
-        let signed = if self.signings.contains_key(origin) { ", sign with its keys" } else { "" };
+        let signed = if self.signings.contains_key(&origin.without_view()) { ", sign with its keys" } else { "" };
         action + signed + if self.private.contains(origin) { ", as a private zone" } else { "" }
     }
 }

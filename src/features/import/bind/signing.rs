@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::zone_file::StoredZone;
-use crate::features::dnssec::{SignZone, check_keys, keys_by_zone, read_keys};
+use crate::features::dnssec::{SignZone, keys_by_zone, keys_in_use, read_keys};
 use crate::named_conf::ZoneStorage;
-use crate::zone::Name;
+use crate::zone::{Name, RecordType, Zone};
 
 /// The private keys in the directories that were read so far. Many zones share one.
 #[derive(Default)]
@@ -27,9 +27,11 @@ impl KeySearch {
         let of_keys = storage.key_directory.as_ref().map_or_else(|| directory.to_owned(), |it| directory.join(it));
         match self.usable(stored, &of_keys) {
             Ok(keys) => {
-                let has_nsec3 = stored.signed_copy.as_ref().map_or(storage.has_nsec3, |copy| copy.has_nsec3());
-                let denial = (has_nsec3 && !has_signatures).then(|| "nsec3".to_owned());
-                Ok(Some(SignZone { denial, in_use: true, ..keys }))
+                let served = stored.signed_copy.as_ref().or(has_signatures.then_some(&stored.zone));
+                let denial = served.map_or(storage.has_nsec3, Zone::has_nsec3).then(|| "nsec3".to_owned());
+                // BIND withholds the CDS records of a new zone while caches can have answers without signatures.
+                let in_use = stored.signed_copy.as_ref().is_none_or(|copy| copy.apex().get(RecordType::CDS).is_some());
+                Ok(Some(SignZone { denial, in_use, ..keys }))
             }
             // Another program has signed the file, and keeps doing that.
             Err(_) if !storage.is_signed => Ok(None),
@@ -55,7 +57,8 @@ impl KeySearch {
             format!("no private key of it can be read in {}", Path::new(".").join(directory).display())
         })?;
         let keys = read_keys(origin, &files).map_err(|failure| failure.to_string())?;
-        [&stored.zone].into_iter().chain(&stored.signed_copy).try_for_each(|zone| check_keys(zone, &keys))?;
-        Ok(keys)
+        let keys = keys_in_use(stored.signed_copy.as_ref().unwrap_or(&stored.zone), keys)?;
+        // The cluster gets the zone without signatures, so the dates in the files must permit the keys too.
+        keys_in_use(&Zone::new(origin.clone(), stored.zone.soa().clone(), 0), keys)
     }
 }

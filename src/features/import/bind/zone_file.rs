@@ -70,6 +70,15 @@ impl StoredZone {
         };
         Ok(StoredZone { file, zone, text, lost_layout, lost_updates, signed_copy })
     }
+
+    /// Removes the records that a signer has added. The cluster makes its own.
+    pub(super) fn remove_signatures(&mut self) -> anyhow::Result<()> {
+        let mut content = self.zone.to_content();
+        content.rrsets.retain(|(_, rtype), _| !rtype.belongs_to_signing() && *rtype != RecordType::SIGNING_STATE);
+        self.zone = Zone::from_content(&content);
+        self.text = String::from_utf8(render(&self.zone, None))?;
+        Ok(())
+    }
 }
 
 /// The text of a file, with the content of `changed` if there is one. The error says why its layout cannot be kept.

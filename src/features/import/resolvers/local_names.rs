@@ -68,6 +68,18 @@ impl Imported {
         }
         lines.extend(exceptions.iter().map(|name| (name, format!("remove {name}\nadd {name} CNAME {name}\n"))));
         self.names.extend(generated.into_iter().map(|name| (name, Vec::new())));
+        for LocalRecord { name, data, .. } in existing.iter().filter(|record| names.contains(&record.name)) {
+            let rtype = |data: &str| data.split(' ').next().unwrap_or_default().to_owned();
+            let (new, old) = (&self.names[name], rtype(data));
+            let replaces =
+                |other: &String| [rtype(other), old.clone()].contains(&"CNAME".to_owned()) || rtype(other) == old;
+            if new.iter().any(replaces) && !new.iter().any(|other| other.eq_ignore_ascii_case(data)) {
+                let option = self.origins.get(name).copied().unwrap_or_default();
+                self.report
+                    .at(option)
+                    .lose_part(format!("the local name {name} {data}"), "the imported one replaces it");
+            }
+        }
         lines.extend(names.iter().map(|name| (name, self.take_lines(name))));
         // Earlier releases imported local-only domains as rules that block.
         for owner in only.into_iter().cloned().flat_map(with_wildcard) {

@@ -171,10 +171,7 @@ impl Imported {
                 if is_exposed { ", and queries go out in plaintext" } else { "" }
             ),
         );
-        Some((
-            OneChange::Setting(ChangeSetting { value: Some(new), accept_loss: true, ..ChangeSetting::of(UPSTREAMS) }),
-            option,
-        ))
+        Some((OneChange::Setting(ChangeSetting { value: Some(new), ..ChangeSetting::of(UPSTREAMS) }), option))
     }
 
     /// The longest prefix decides, so a new allowed network would override a wider denied one.

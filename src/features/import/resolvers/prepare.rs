@@ -13,7 +13,7 @@ use crate::features::devices::DEVICES;
 use crate::features::history::{COMMIT_SET, ChangeSet, OneChange, SHOW};
 use crate::features::local::LOCAL;
 use crate::features::resolver::SILENT_UPSTREAMS;
-use crate::features::settings::SETTINGS;
+use crate::features::settings::{ChangeSetting, SETTINGS, WOULD_LOSE};
 use crate::features::zones::parse_zone;
 use crate::node::WaitFor;
 use crate::zone::Zone;
@@ -87,7 +87,13 @@ async fn accepted(
         batch.iter().for_each(|(change, _)| append(&mut trial, change.clone()));
         match (refusal(client, &trial).await?, batch) {
             (None, _) => accepted = trial,
-            (Some(reason), [(_, option)]) => report.at(*option).lose(reason),
+            (Some((status, reason)), [(change, option)]) => {
+                report.at(*option).lose(reason);
+                // It only needs the confirmation, which the loss now asks for.
+                if let (true, OneChange::Setting(setting)) = (status == WOULD_LOSE, change) {
+                    accepted.push(OneChange::Setting(ChangeSetting { accept_loss: true, ..setting.clone() }));
+                }
+            }
             (Some(_), _) => {
                 let (first, second) = batch.split_at(batch.len() / 2);
                 open.extend([second, first]);
@@ -116,11 +122,13 @@ fn append(changes: &mut Vec<OneChange>, piece: OneChange) {
     }
 }
 
-/// Why the cluster refuses the content of these changes. A missing permission or a failure of the node is an error.
-async fn refusal(client: &ControlClient, changes: &[OneChange]) -> Result<Option<String>, ClientError> {
+/// The status and the reason with which the cluster refuses the content of these changes. A missing permission or a failure of the node is an error.
+async fn refusal(client: &ControlClient, changes: &[OneChange]) -> Result<Option<(u16, String)>, ClientError> {
     let request = ChangeSet { changes: changes.to_vec(), dry_run: true, ..ChangeSet::default() };
     match client.send(COMMIT_SET.with(&request).longer_by(IMPORT_TIMEOUT)).await {
-        Err(ClientError::Refused { status: 400 | 404 | 409 | 422 | 428, message, .. }) => Ok(Some(message)),
+        Err(ClientError::Refused { status: status @ (400 | 404 | 409 | 422 | 428), message }) => {
+            Ok(Some((status, message)))
+        }
         other => other.map(|_| None),
     }
 }
