@@ -127,8 +127,6 @@ pub struct DnsConfig {
     pub drain_file: Option<PathBuf>,
     /// The networks that may transfer zones.
     pub allow_transfer: Vec<IpNet>,
-    /// Whether those networks may transfer private zones too. The default does not permit that, because it includes every local user.
-    pub transfers_private: bool,
     /// Which secondaries are notified of changed zones.
     pub notify: NotifyMode,
     /// Secondaries that are notified of every zone.
@@ -154,6 +152,11 @@ pub struct DnsConfig {
 }
 
 impl DnsConfig {
+    /// The networks that may transfer private zones too. Those of the default include every user of the machine, and do not count.
+    pub fn allow_private_transfer(&self) -> Vec<IpNet> {
+        self.allow_transfer.iter().copied().filter(|network| !loopback().contains(network)).collect()
+    }
+
     /// The addresses where this node answers, also those that it shares.
     pub fn addresses(&self) -> Vec<SocketAddr> {
         [self.listen.clone(), self.shared()].concat()
@@ -388,7 +391,6 @@ fn read_dns(layers: &mut Layers<'_>) -> DnsConfig {
         service_sites: layers.list(DNS_SERVICE_SITES, Vec::new()),
         drain_file: layers.maybe(DNS_DRAIN_FILE),
         allow_transfer: layers.list(DNS_ALLOW_TRANSFER, loopback()),
-        transfers_private: layers.is_set(DNS_ALLOW_TRANSFER),
         notify: layers.one(DNS_NOTIFY, NotifyMode::default()),
         also_notify: layers.list(DNS_ALSO_NOTIFY, Vec::new()),
         // 512 is the smallest size that clients accept (RFC 1035 §4.2.1).

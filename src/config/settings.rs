@@ -63,7 +63,7 @@ settings! {
     DNS_SERVICE "dns.service" live []: "Service addresses: virtual IPs that one healthy node of their LAN holds, or anycast addresses that nodes announce by BGP. `grapevine service` manages them.";
     DNS_SERVICE_SITES "dns.service-sites" live []: "Limits service addresses to some sites, such as 192.0.2.53=berlin,paris. `grapevine service add --site` sets it.";
     DNS_DRAIN_FILE "dns.drain-file" live ["it is a path on this machine"]: "The node is drained while this file exists: it leaves its service addresses to other nodes.";
-    DNS_ALLOW_TRANSFER "dns.allow-transfer" ("--allow-transfer" "NETWORK" list) live []: "Networks that may transfer all zones (AXFR, IXFR). The default does not apply to private zones.";
+    DNS_ALLOW_TRANSFER "dns.allow-transfer" ("--allow-transfer" "NETWORK" list) live []: "Networks that may transfer all zones (AXFR, IXFR). The networks of the default do not count for private zones.";
     DNS_NOTIFY "dns.notify" ("--notify" "MODE") live []: "Which secondaries get NOTIFY messages: yes for the zone's name servers and also-notify, explicit for also-notify only, or no.";
     DNS_ALSO_NOTIFY "dns.also-notify" ("--also-notify" "ADDR" list) live []: "Secondaries that get NOTIFY messages, such as 192.0.2.7, 192.0.2.7:5353, or 192.0.2.7#KEY with a TSIG key. They learn of a private zone only if they may transfer it.";
     DNS_MAX_UDP_PAYLOAD "dns.max-udp-payload" live []: "The maximum size of a UDP response in bytes (EDNS buffer size). On some paths, responses above 1232 bytes are fragmented and lost.";

@@ -45,7 +45,7 @@ pub(super) fn serve_config(config: &Config, shares: &DescriptorShares, parts: &S
         udp_workers: dns.workers,
         tcp: TcpLimits { max_connections: shares.dns, ..dns.tcp.clone() },
         allow_transfer: dns.allow_transfer.clone(),
-        transfers_private: dns.transfers_private,
+        allow_private_transfer: dns.allow_private_transfer(),
         versions: Some(versions.clone()),
         resolver: resolver.configure(settings.as_ref()),
         devices: Some(devices.clone()),

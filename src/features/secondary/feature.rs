@@ -60,7 +60,7 @@ impl Feature for SecondaryFeature {
     fn reconfigure(&self, config: &Config) {
         let (own, shared) = (config.dns.listen.clone(), config.dns.shared());
         let (notify, also_notify) = (config.dns.notify, config.dns.also_notify.clone());
-        let allow_transfer = if config.dns.transfers_private { config.dns.allow_transfer.clone() } else { Vec::new() };
+        let allow_transfer = config.dns.allow_private_transfer();
         self.settings.send_replace(SecondarySettings { notify, also_notify, allow_transfer, own, shared });
     }
 

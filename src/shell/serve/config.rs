@@ -24,8 +24,8 @@ pub struct ServeConfig {
     pub tcp: TcpLimits,
     /// The networks that may transfer zones.
     pub allow_transfer: Vec<IpNet>,
-    /// Whether those networks may transfer private zones too.
-    pub transfers_private: bool,
+    /// Those of them that may transfer private zones too.
+    pub allow_private_transfer: Vec<IpNet>,
     /// The older versions of zones. Without them every transfer is of a whole zone.
     pub versions: Option<ServedVersions>,
     /// The resolver for names outside the node's zones, if any.

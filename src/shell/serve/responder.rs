@@ -73,7 +73,7 @@ pub(super) struct Endpoints {
 pub(super) struct AnswerPolicy {
     pub(super) server: Arc<Server>,
     pub(super) allow_transfer: Networks,
-    transfers_private: bool,
+    allow_private_transfer: Networks,
     versions: Option<ServedVersions>,
     /// Executes updates, and knows the keys and rules.
     updates: Option<Arc<Updates>>,
@@ -106,7 +106,7 @@ impl AnswerPolicy {
         AnswerPolicy {
             server,
             allow_transfer: Networks::new(&config.allow_transfer),
-            transfers_private: config.transfers_private,
+            allow_private_transfer: Networks::new(&config.allow_private_transfer),
             versions: config.versions.clone(),
             updates: before.and_then(|policy| policy.updates.clone()),
             allow_resolve: Networks::new(config.resolver.as_ref().map_or(&[], |resolver| &resolver.settings().allow)),
@@ -122,7 +122,7 @@ impl AnswerPolicy {
     /// Whether `dns.allow-transfer` lets a client transfer a zone.
     pub(super) fn is_listed(&self, client: IpAddr, zone: &Name) -> bool {
         let is_private = || self.updates.as_ref().is_some_and(|updates| updates.access().private.contains(zone));
-        self.allow_transfer.contains(client) && (self.transfers_private || !is_private())
+        self.allow_transfer.contains(client) && (self.allow_private_transfer.contains(client) || !is_private())
     }
 }
 

@@ -102,6 +102,8 @@ fn a_local_user_transfers_a_private_zone_only_if_the_setting_or_a_rule_says_so()
     command(&node, "access add 127.0.0.1 transfer example.test");
     assert_eq!(gets_soa(), [true; 3]);
     command(&node, "access remove 127.0.0.1 transfer example.test\nsettings add dns.allow-transfer 192.0.2.7");
+    assert_eq!(gets_soa(), [false; 3]);
+    command(&node, "settings add dns.allow-transfer 127.0.0.1");
     until("the setting", || gets_soa() == [true; 3]);
 }
 
