@@ -38,6 +38,8 @@ fn the_links_of_the_first_page_and_the_search_lead_to_their_subjects() {
         follow(&browser, "Grapevine", "#dashboard", "Recent changes");
     }
     browser.fill("Search", "app.ex");
+    // The results for a shorter text have other places in the list.
+    browser.await_text("page", "Look up app.ex");
     browser.click("option", "Recordapp.example.test*");
     browser.await_text("Records", "192.0.2.7");
     assert!(!browser.shows("Records", "192.0.2.80"));

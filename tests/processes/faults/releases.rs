@@ -195,8 +195,19 @@ fn backups_of_every_release_are_restored() {
     for commit in RELEASES {
         let release = Release::unpack(commit);
         let mut node = release.restored("restored");
+        // Without this file, the node does not raise the serials yet.
+        let (marker, aside) = (node.data.join("restored"), release.home.join("marker"));
+        fs::rename(&marker, &aside).expect("the restore has left it");
         node.start();
         assert_whole(&release, &node);
+        node.terminate();
+        fs::rename(&aside, &marker).expect("the directory is ours");
+        node.start();
+        until("the end of the restore", || !marker.exists());
+        let (now, before) = (node.told(&["zone", "show", "corp.example."]), release.said("1.show.corp.example."));
+        let changed = Vec::from_iter(now.lines().zip(before.lines()).filter(|(now, before)| now != before));
+        assert!(matches!(changed[..], [(now, before)] if now.contains("; serial") && now > before), "{changed:?}");
+        assert_eq!(now.lines().count(), before.lines().count());
         until("the files to be written", || node.read_file("corp.example").contains("byrecord"));
         node.told(&["record", "add", "corp.example", "more A 192.0.2.1"]);
     }

@@ -223,7 +223,8 @@ fn a_cluster_is_upgraded_node_by_node_under_edits_and_queries_without_a_loss() {
     restored.start();
     until("the zone to be served", || !lookup(restored.dns, "www.example.test.", RecordType::A).is_empty());
     assert_eq!(lookup(restored.dns, "www.example.test.", RecordType::A), ["192.0.2.81"]);
-    assert_eq!(history(PROGRAM, &restored).len(), 3, "created, and edited twice");
+    until("the end of the restore", || !restored.data.join("restored").exists());
+    assert_eq!(history(PROGRAM, &restored).len(), 4, "created, edited twice, and its serial raised");
 }
 
 #[test]

@@ -221,11 +221,14 @@ fn all_nodes_send_full_transfers_after_a_restore() {
     second.start();
     until("the zone on both", || first.file(ORIGIN).exists() && second.file(ORIGIN).exists());
     first.told(&["record", "add", ORIGIN, "new", "A", "192.0.2.210", "--wait", "all"]);
-    until("the edit in the file", || first.read_file(ORIGIN).contains("2026010101"));
-    first.sed(ORIGIN, "/; serial/s/2026010101/2026010102/; s/192.0.2.210/192.0.2.211/");
+    // The lost node can have used this serial too, if a user had raised it.
+    let (serial, _) = transferred(first.dns).expect("the zone");
+    assert!(serial > lost_serial);
+    until("the edit in the file", || first.read_file(ORIGIN).contains(&serial.to_string()));
+    first.sed(ORIGIN, &format!("/; serial/s/{serial}/{}/; s/192.0.2.210/192.0.2.211/", serial + 1));
     for node in [&first, &second] {
-        until("the saved version", || transferred(node.dns).is_some_and(|(serial, _)| serial == 2026010102));
-        let sent = records(node.dns, &[&format!("ixfr={lost_serial}")]).concat();
+        until("the saved version", || transferred(node.dns).is_some_and(|(now, _)| now == serial + 1));
+        let sent = records(node.dns, &[&format!("ixfr={serial}")]).concat();
         assert!(sent.contains("192.0.2.211") && sent.contains("192.0.2.80"), "{sent}");
     }
 }
