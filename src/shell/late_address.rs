@@ -48,7 +48,8 @@ pub fn is_here(ip: IpAddr) -> bool {
     UdpSocket::bind((ip, 0)).map_or_else(|error| error.kind() != io::ErrorKind::AddrNotAvailable, |_| true)
 }
 
-/// can listen on a port of this machine.
+/// Whether a connection to `socket` reaches one of the listeners in `own`. One on the unspecified address has all addresses
+/// of this machine.
 pub fn is_own(socket: SocketAddr, own: &[SocketAddr]) -> bool {
     own.iter().any(|own| {
         let is_everywhere = own.ip().is_unspecified() && own.is_ipv4() == socket.is_ipv4();

@@ -2,11 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::net::{IpAddr, SocketAddr};
 
-use ipnet::IpNet;
-
-use super::syntax::{Place, Statement, value};
+use super::syntax::{Place, Statement, is_yes, value};
 use crate::access::RuleError;
 use crate::zone::{Name, NameError};
 
@@ -54,6 +51,8 @@ pub enum LeftOutReason {
     SecondaryInView,
     /// A view lacks a zone of the base.
     InheritedZone,
+    /// A key selects a view, which on a node it does only for transfers and updates.
+    KeyInView,
     /// The clients of an access rule can be in several views.
     RuleInView,
     /// No client of an access rule is known to reach the rule's view.
@@ -68,8 +67,6 @@ pub enum LeftOutReason {
     Clients {
         /// The action that the list allows.
         action: &'static str,
-        /// The zone.
-        origin: Name,
     },
     /// It is `update-policy local`, whose key is a session key.
     LocalPolicy,
@@ -99,18 +96,8 @@ impl LeftOut {
         match &self.reason {
             Unsupported => PROTECTIVE.contains(&self.what.as_str()) || self.is_database(),
             Setting { key, .. } => *key == POLICIES,
-            ControlKey | AlsoNotify(_) | OtherClass | OtherView(_) | Denial | OutsideZone { .. } => false,
-            SeveralKeys | InvalidName(_) | SecondaryInView | InheritedZone | RuleInView | OutsideView | SharedZone => {
-                true
-            }
-            MissingInclude(_)
-            | InvalidRule(_)
-            | Clients { .. }
-            | LocalPolicy
-            | AfterDenial
-            | WiderGrant
-            | KeyWildcard => true,
-            RuleType(_) => true,
+            ControlKey | AlsoNotify(_) | Denial | OutsideZone { .. } => false,
+            _ => true,
         }
     }
 
@@ -122,14 +109,29 @@ impl LeftOut {
 
 /// Statements without a counterpart that restrict clients, or give them records or a right.
 const PROTECTIVE: &[&str] = &[
+    "allow-new-zones",
+    "allow-query-cache-on",
+    "allow-recursion-on",
     "allow-update-forwarding",
     "blackhole",
+    "bogus",
     "catalog-zones",
     "deny-answer-addresses",
     "deny-answer-aliases",
+    "dns64",
+    "dnssec-must-be-secure",
+    "forwarders",
+    "managed-keys",
     "max-records",
+    "max-records-per-type",
+    "max-types-per-name",
+    "nxdomain-redirect",
+    "plugin",
+    "require-server-cookie",
     "tkey-gssapi-credential",
     "tkey-gssapi-keytab",
+    "trust-anchors",
+    "trusted-keys",
 ];
 const POLICIES: &str = "resolver.policies";
 
@@ -169,14 +171,26 @@ impl LeftOuts {
     /// Adds a statement, unless it is imported elsewhere or needs no counterpart.
     pub(super) fn add_statement(&mut self, statement: &Statement, zone: Option<&Name>) {
         let name = statement.name();
-        // In a zone with its own data, they apply only to delegated subdomains. An empty list turns forwarding off there.
-        let is_void = zone.is_some() && matches!(name, "forward" | "forwarders") && statement.block().is_empty();
-        let is_default =
-            name == "dnssec-validation" && matches!(statement.word(1), Some("auto" | "yes" | "true" | "1"));
-        if HANDLED.contains(&name) || is_void || is_default {
+        let elements = || statement.block().iter().map(Statement::name);
+        let is_void = match name {
+            // In a zone with its own data, they apply only to delegated subdomains. An empty list turns forwarding off there.
+            "forwarders" => zone.is_none() || statement.block().is_empty(),
+            "dnssec-validation" => statement.word(1).is_some_and(|word| word == "auto" || is_yes(word)),
+            "allow-recursion-on" | "allow-query-cache-on" | "listen-on" | "listen-on-v6" => {
+                statement.after("tls").or(statement.after("http")).is_none() && elements().eq(["any"])
+            }
+            "notify" => statement.word(1).is_some_and(is_yes),
+            // Nodes have the keys of the root zone built in.
+            "trust-anchors" | "trusted-keys" | "managed-keys" => elements().all(|owner| owner == "."),
+            "server" if value(statement.block(), "bogus").is_some_and(is_yes) => {
+                return self.add(&statement.place, "bogus", zone, LeftOutReason::Unsupported);
+            }
+            _ => HANDLED.contains(&name),
+        };
+        if is_void {
             return;
         }
-        match setting(statement).filter(|_| zone.is_none() || name != "forwarders") {
+        match setting(statement) {
             Some((key, values)) => self.add(&statement.place, name, zone, LeftOutReason::Setting { key, values }),
             None if is_off(statement) => {}
             None => self.add(&statement.place, name, zone, LeftOutReason::Unsupported),
@@ -197,7 +211,9 @@ const HANDLED: &[&str] = &[
     "acl",
     "allow-notify",
     "allow-query",
+    "allow-query-cache",
     "allow-query-on",
+    "allow-recursion",
     "allow-transfer",
     "allow-update",
     "also-notify",
@@ -206,6 +222,7 @@ const HANDLED: &[&str] = &[
     "directory",
     "dnssec-policy",
     "file",
+    "forward",
     "in-view",
     "inline-signing",
     "journal",
@@ -218,7 +235,10 @@ const HANDLED: &[&str] = &[
     "options",
     "pid-file",
     "primaries",
+    "rate-limit",
+    "recursion",
     "remote-servers",
+    "server",
     "session-keyfile",
     "statistics-channels",
     "statistics-file",
@@ -230,23 +250,9 @@ const HANDLED: &[&str] = &[
 
 /// The setting of the cluster that does what a statement does, and its values as far as they are the same.
 fn setting(statement: &Statement) -> Option<(&'static str, Vec<String>)> {
-    let addresses = || -> Vec<String> {
-        let address = |server: &Statement| {
-            let address = server.name().parse::<IpAddr>().ok()?;
-            let port = server.after("port").and_then(|port| port.parse().ok());
-            Some(port.map_or_else(|| address.to_string(), |port| SocketAddr::new(address, port).to_string()))
-        };
-        statement.block().iter().map(address).collect::<Option<_>>().unwrap_or_default()
-    };
-    let networks = || -> Vec<String> {
-        let network = |element: &Statement| element.name().parse::<IpNet>().is_ok().then(|| element.name().to_owned());
-        statement.block().iter().map(network).collect::<Option<_>>().unwrap_or_default()
-    };
-    let is_on = |word: &str| matches!(word, "yes" | "true" | "1" | "auto" | "no-auth" | "no-auth-recursive");
+    let is_on = |word: &str| is_yes(word) || matches!(word, "auto" | "no-auth" | "no-auth-recursive");
     let switch = || statement.word(1).map(|word| is_on(word).to_string()).into_iter().collect();
     Some(match statement.name() {
-        "forwarders" => ("resolver.upstreams", addresses()),
-        "allow-recursion" | "allow-query-cache" => ("resolver.allow", networks()),
         "dnssec-validation" => ("resolver.validate", switch()),
         "minimal-responses" => ("dns.minimal-responses", switch()),
         "notify" => {
@@ -256,10 +262,6 @@ fn setting(statement: &Statement) -> Option<(&'static str, Vec<String>)> {
                 _ => "yes",
             };
             ("dns.notify", vec![mode.to_owned()])
-        }
-        "rate-limit" => {
-            let rate = value(statement.block(), "responses-per-second");
-            ("dns.rrl.rate", rate.map(str::to_owned).into_iter().collect())
         }
         "response-policy" => {
             let zones = statement.block().iter().filter_map(|zone| zone.word(1));

@@ -6,7 +6,7 @@ use std::iter::successors;
 use ipnet::IpNet;
 
 use super::clients::{Acls, MAX_DEPTH, clients, network};
-use super::syntax::{Statement, last};
+use super::syntax::{Statement, is_yes, last};
 use crate::zone::Name;
 
 pub(super) const ANY: &[&str] = &["0.0.0.0/0", "::/0"];
@@ -32,7 +32,7 @@ impl MatchClients {
     pub(super) fn of_signed(view: &[Statement], acls: &Acls<'_>, key: Option<&Name>) -> Result<MatchClients, String> {
         let restricts = |it: &&Statement| match it.name() {
             "match-destinations" => it.block().first().is_none_or(|first| first.name() != "any"),
-            "match-recursive-only" => matches!(it.word(1), Some("yes" | "true" | "1")),
+            "match-recursive-only" => it.word(1).is_some_and(is_yes),
             _ => false,
         };
         if let Some(other) = view.iter().find(restricts) {

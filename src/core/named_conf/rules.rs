@@ -36,7 +36,7 @@ pub(super) fn rules(
             add(format!("{client} {action} {origin}"), statement, left_out);
         }
         for element in clients.left_out {
-            let reason = LeftOutReason::Clients { action, origin: origin.clone() };
+            let reason = LeftOutReason::Clients { action };
             left_out.add(&statement.place, format!("{list} with {element}"), Some(origin), reason);
         }
     }

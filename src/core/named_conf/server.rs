@@ -88,6 +88,8 @@ impl BindServer {
             let settings = [zone.block(), of_view, options];
             let source = source(&origin, zone, &settings, &remotes, &mut left_out);
             let mut own_rules = Vec::new();
+            let has_default_transfers = inherited(&settings, "allow-transfer").is_none();
+            let has_also_notify = inherited(&settings, "also-notify").is_some_and(|it| !it.block().is_empty());
             if !matches!(&source, ZoneSource::Nothing(why) if !why.is_transferable()) {
                 own_rules = rules(&origin, &settings, &acls, &mut left_out);
                 zone.block().iter().for_each(|statement| left_out.add_statement(statement, Some(&origin)));
@@ -119,9 +121,11 @@ impl BindServer {
                 storage: ZoneStorage::of(&settings, statements),
                 is_restricted,
                 clients,
+                has_default_transfers,
+                has_also_notify,
             });
         }
-        let unnamed = statements.iter().filter(|statement| !matches!(statement.name(), "server" | "include"));
+        let unnamed = statements.iter().filter(|statement| statement.name() != "include");
         unnamed.chain(options).chain(of_view).for_each(|statement| left_out.add_statement(statement, None));
         for zone in statements.iter().chain(of_view).filter(|zone| zone.name() == "zone" && !is_internet(zone, "zone"))
         {

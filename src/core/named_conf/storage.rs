@@ -1,6 +1,6 @@
 //! How BIND stores and signs a zone.
 
-use super::syntax::{Statement, inherited, last, value};
+use super::syntax::{Statement, inherited, is_yes, last, value};
 
 /// The files of a zone besides its main one. Their names are as the configuration has them.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -13,6 +13,8 @@ pub struct ZoneStorage {
     pub key_directory: Option<String>,
     /// Whether BIND maintains the signatures.
     pub is_signed: bool,
+    /// Whether BIND removes the signatures once that is safe, or has done so: `dnssec-policy insecure`.
+    pub is_going_insecure: bool,
     /// Whether the zone's policy asks for NSEC3.
     pub has_nsec3: bool,
 }
@@ -24,7 +26,7 @@ impl ZoneStorage {
         let is_signed = match word("dnssec-policy") {
             _ if matches!(word("auto-dnssec"), Some("allow" | "maintain")) => true,
             Some(policy) => policy != "none",
-            None => matches!(word("inline-signing"), Some("yes" | "true" | "1")),
+            None => word("inline-signing").is_some_and(is_yes),
         };
         let is_policy = |it: &&Statement| it.name() == "dnssec-policy" && it.word(1) == word("dnssec-policy");
         let mut policies = statements.iter().take_while(|_| is_signed).filter(is_policy);
@@ -33,6 +35,7 @@ impl ZoneStorage {
             journal: settings.first().and_then(|own| value(own, "journal")).map(str::to_owned),
             key_directory: word("key-directory").map(str::to_owned),
             is_signed,
+            is_going_insecure: word("dnssec-policy") == Some("insecure"),
             has_nsec3: policies.next().is_some_and(|policy| last(policy.block(), &["nsec3param"]).is_some()),
         }
     }

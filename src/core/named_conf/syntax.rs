@@ -113,6 +113,11 @@ pub(super) fn value<'s>(statements: &'s [Statement], name: &str) -> Option<&'s s
     last(statements, &[name])?.word(1)
 }
 
+/// Whether a word is a spelling of `yes`.
+pub(super) fn is_yes(word: &str) -> bool {
+    matches!(word, "yes" | "true" | "1")
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum ConfigToken {
     Word(String),

@@ -183,13 +183,12 @@ fn what_is_left_out_is_one_line_for_all_zones_that_have_it() {
         .map(|name| format!("zone \"{name}.example\" {{ type primary; file \"z\"; max-records 100; also-notify {{ 192.0.2.7 key k; }}; }};\n"))
         .collect();
     let left_out =
-        only(&format!("options {{ pid-file none; forwarders {{ 9.9.9.9; }}; zone-statistics yes; }};\n{zones}"))
-            .left_out;
+        only(&format!("options {{ pid-file none; max-udp-size 1232; zone-statistics yes; }};\n{zones}")).left_out;
     assert_eq!(left_out[0].to_string(), "named.conf:2: max-records of 6 zones (a.example., b.example., c.example., …)");
     let expected = [
         LeftOutReason::Unsupported,
         LeftOutReason::AlsoNotify(vec!["192.0.2.7#k".to_owned()]),
-        LeftOutReason::Setting { key: "resolver.upstreams", values: vec!["9.9.9.9".to_owned()] },
+        LeftOutReason::Setting { key: "dns.max-udp-payload", values: vec!["1232".to_owned()] },
         LeftOutReason::Unsupported,
     ];
     assert_eq!(Vec::from_iter(left_out.into_iter().map(|left_out| left_out.reason)), expected);
@@ -372,7 +371,7 @@ fn a_list_becomes_no_rule_where_bind_ignores_or_limits_it() {
     );
     assert_eq!(shown(&server.rules), ["k. update a. all TXT", "10.0.0.0/8 update b.", "192.0.2.7/32 transfer c."]);
     let left_out = shown(&server.left_out);
-    assert!(left_out.len() == 2 && left_out.iter().all(|it| it.contains("a port or a transport of ")), "{left_out:?}");
+    assert_eq!(left_out, ["named.conf:2: allow-transfer with a port or a transport of 2 zones (a., b.)"]);
 }
 
 #[test]
@@ -403,5 +402,49 @@ fn a_grant_for_a_name_above_the_zone_covers_all_of_it() {
         let server =
             only(&format!("zone a.example {{ type primary; file a; update-policy {{ grant k {grant} A; }}; }};"));
         assert_eq!(shown(&server.rules).concat(), expected, "{grant}");
+    }
+}
+
+#[test]
+fn recursion_is_for_the_clients_in_all_its_lists_and_in_a_view() {
+    for (text, clients, has_local_clients) in [
+        ("zone a { type primary; file a; };", "", false),
+        ("options { recursion no; allow-recursion { any; }; };", "", false),
+        ("options { allow-recursion { none; }; allow-query { localnets; }; };", "", false),
+        ("options { };", "", true),
+        ("options { allow-query { 10/8; }; };", "10.0.0.0/8", false),
+        ("options { allow-recursion { 10/8; localnets; }; allow-query { 10.1/16; }; };", "10.1.0.0/16", true),
+        (
+            "options { allow-recursion { 10/8; }; }; view a { match-clients { 10.0/9; }; recursion no; }; view b { };",
+            "10.128.0.0/9",
+            false,
+        ),
+    ] {
+        let found = BindOptions::read(&parse("named.conf", text).expect("it is well-formed")).recursion;
+        assert_eq!(
+            (&*shown(&found.clients).join(" "), found.has_local_clients),
+            (clients, has_local_clients),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn a_statement_is_a_loss_only_if_it_has_records_or_restricts_something() {
+    let views = "view a { match-clients { key k; }; }; view b { };";
+    for (text, is_loss) in [
+        (views, true),
+        (&views.replace("key k", "10/8"), false),
+        ("options { allow-new-zones yes; };", true),
+        ("options { allow-new-zones no; allow-recursion-on { any; }; tcp-clients 9; };", false),
+        ("trust-anchors { corp.example. static-ds 1 13 2 AB; };", true),
+        ("trust-anchors { . initial-ds 20326 8 2 AB; };", false),
+        ("server 192.0.2.1 { bogus yes; };", true),
+        ("server 192.0.2.1 { edns no; };", false),
+        ("zone a { type primary; file a; forwarders { 192.0.2.1; }; };", true),
+        ("zone bind CH { type primary; file a; };", true),
+    ] {
+        let (server, _) = read_all_views(&parse("named.conf", text).expect("it is well-formed")).expect("views");
+        assert_eq!(server.left_out.iter().any(LeftOut::is_loss), is_loss, "{text}");
     }
 }

@@ -65,6 +65,9 @@ pub fn read_all_views(statements: &[Statement]) -> Result<(BindServer, Vec<View>
     let mut reaches = Vec::from_iter((0..views.len()).map(reach_of));
     for (view, reach) in views.iter().zip(&mut reaches) {
         view.add_zones(base, &mut server);
+        for key in view.clients.keys.keys() {
+            view.leave_out(format!("queries with the key {key}"), LeftOutReason::KeyInView, &mut server);
+        }
         view.add_rules(base, &views, &converted, reach, &mut server);
     }
     let known = BTreeSet::from_iter(server.rules.iter().map(AccessRule::to_string));
@@ -193,8 +196,11 @@ impl BindView {
         }
         let served =
             base.iter().flat_map(|base| &base.server.zones).filter(|it| !matches!(it.source, ZoneSource::Nothing(_)));
-        for zone in served.filter(|zone| matches!(self.source_of(&zone.origin), None | Some(ZoneSource::Nothing(_)))) {
-            self.leave_out(format!("the absence of {}", zone.origin), LeftOutReason::InheritedZone, server);
+        let absent = served.filter(|zone| matches!(self.source_of(&zone.origin), None | Some(ZoneSource::Nothing(_))));
+        let zones = Vec::from_iter(absent.map(|zone| zone.origin.clone()));
+        if !zones.is_empty() {
+            let (place, what) = (self.place.clone(), format!("in the view {}, the absence", self.name));
+            server.left_out.push(LeftOut { place, what, zones, reason: LeftOutReason::InheritedZone });
         }
     }
 

@@ -31,6 +31,10 @@ pub struct BindZone {
     pub is_restricted: bool,
     /// The clients that may query it.
     pub clients: QueryClients,
+    /// Whether no `allow-transfer` applies. BIND before 9.20 then lets every client transfer the zone.
+    pub has_default_transfers: bool,
+    /// Whether `also-notify` names secondaries for it.
+    pub has_also_notify: bool,
 }
 
 /// Where the content of a zone comes from.

@@ -1,8 +1,8 @@
 //! Reads the private keys of a zone that another server signs.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use super::handlers::SignZone;
 use crate::cli::{CommandFailure, Exit};
@@ -39,7 +39,7 @@ pub(crate) fn read_keys<'p>(
         }
         let text =
             named_file::read(&path, MAX_KEY_FILE).map_err(|error| usage(format!("{}: {error}", path.display())))?;
-        let beside = BESIDE.iter().filter(|_| path.extension().is_some_and(|end| end == "private"));
+        let beside = BESIDE.iter().filter(|_| ends_in(&path, "private"));
         let beside = beside.filter_map(|end| named_file::read(&path.with_extension(end), MAX_KEY_FILE).ok());
         let beside = beside.map(|bytes| text_of(&bytes).to_string());
         let texts: Vec<String> = [text_of(&text).to_string()].into_iter().chain(beside).collect();
@@ -51,14 +51,9 @@ pub(crate) fn read_keys<'p>(
 
 /// The private keys of a zone in a directory. Knot's file names do not contain the zone.
 fn in_directory(zone: &Name, directory: &Path) -> Result<Vec<PathBuf>, CommandFailure> {
-    let unread = |error| usage(format!("{}: {error}", directory.display()));
-    let entries = fs::read_dir(directory).map_err(unread)?;
-    let mut files: Vec<PathBuf> = entries.map(|entry| Ok(entry?.path())).collect::<Result<_, _>>().map_err(unread)?;
-    files.sort();
-    let ends_in = |path: &PathBuf, end: &str| path.extension().is_some_and(|known| known == end);
-    let of_zone = |path: &&PathBuf| ends_in(path, "private") && zone_of_key(path).as_ref() == Some(zone);
-    let named: Vec<PathBuf> = files.iter().filter(of_zone).cloned().collect();
-    let found = if named.is_empty() { files.into_iter().filter(|path| ends_in(path, "pem")).collect() } else { named };
+    let files = files_in(directory).map_err(|error| usage(format!("{}: {error}", directory.display())))?;
+    let pem = || Vec::from_iter(files.iter().filter(|path| ends_in(path, "pem")).cloned());
+    let found = by_zone(&files).remove(zone).unwrap_or_else(pem);
     if found.is_empty() {
         return Err(usage(format!(
             "{} has no private key of {zone}: their files are called K{zone}+013+12345.private, or end in .pem",
@@ -70,19 +65,32 @@ fn in_directory(zone: &Name, directory: &Path) -> Result<Vec<PathBuf>, CommandFa
 
 /// BIND's private keys in a directory, by zone. There are none if it cannot be read.
 pub(crate) fn keys_by_zone(directory: &Path) -> BTreeMap<Name, Vec<PathBuf>> {
+    by_zone(&files_in(directory).unwrap_or_default())
+}
+
+fn by_zone(files: &[PathBuf]) -> BTreeMap<Name, Vec<PathBuf>> {
     let mut found = BTreeMap::<Name, Vec<PathBuf>>::new();
-    for path in fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()) {
-        if let Some(zone) = zone_of_key(&path).filter(|_| path.extension().is_some_and(|end| end == "private")) {
-            found.entry(zone).or_default().push(path);
+    for path in files.iter().filter(|path| ends_in(path, "private")) {
+        if let Some(zone) = zone_of_key(path) {
+            found.entry(zone).or_default().push(path.clone());
         }
     }
-    found.values_mut().for_each(|files| files.sort());
     found
+}
+
+fn files_in(directory: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut files = fs::read_dir(directory)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
+    files.sort();
+    Ok(files)
+}
+
+fn ends_in(path: &Path, extension: &str) -> bool {
+    path.extension().is_some_and(|own| own == extension)
 }
 
 /// The private key that a file belongs to: a shell's `K*` also matches the files beside it.
 fn private_of(path: &Path) -> Result<PathBuf, CommandFailure> {
-    if !BESIDE.iter().any(|end| path.extension().is_some_and(|known| known == *end)) || zone_of_key(path).is_none() {
+    if !BESIDE.iter().any(|end| ends_in(path, end)) || zone_of_key(path).is_none() {
         return Ok(path.to_owned());
     }
     let private = path.with_extension("private");

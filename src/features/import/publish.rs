@@ -2,7 +2,7 @@
 //! write access.
 
 use std::collections::BTreeSet;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -17,9 +17,11 @@ use crate::features::access::{
 };
 use crate::features::secondary::commands::catalog;
 use crate::features::secondary::{KEEP_CATALOG, MIRROR, MirrorRequest};
-use crate::features::settings::{CHANGE_SETTING, ChangeSetting, SETTINGS, change_as};
+use crate::features::settings::{ChangeSetting, SETTINGS, change_as};
 use crate::features::zones::ZONE;
 use crate::host::connect;
+use crate::late_address::is_own;
+use crate::secondary::SecondaryAddress;
 use crate::settings::strings;
 use crate::transaction::Confirmation;
 use crate::zone::Name;
@@ -41,8 +43,8 @@ pub(crate) struct ZonePublishArgs {
     #[arg(value_name = "ZONE", required_unless_present = "remove")]
     zones: Vec<String>,
     /// The address of a secondary node that gets NOTIFY messages; without any, the other cluster polls
-    #[arg(long, value_name = "ADDRESS")]
-    notify: Vec<String>,
+    #[arg(long, value_name = "ADDRESS", value_parser = secondary_address)]
+    notify: Vec<SocketAddr>,
     /// The address at which the secondaries reach a node of this cluster; may be repeated [default: those of all
     /// members]
     #[arg(long, value_name = "ADDR:PORT")]
@@ -50,8 +52,6 @@ pub(crate) struct ZonePublishArgs {
     /// Stop publishing these zones; without zones, remove the whole offer and its key
     #[arg(long, conflicts_with_all = ["at", "notify"])]
     remove: bool,
-    #[command(flatten)]
-    confirm: ConfirmArgs,
     #[command(flatten)]
     control: ControlArgs,
 }
@@ -61,8 +61,6 @@ pub(crate) struct ZonePublishArgs {
 pub(crate) struct ZoneFollowArgs {
     /// The offer that `zone publish` printed
     offer: String,
-    #[command(flatten)]
-    confirm: ConfirmArgs,
     #[command(flatten)]
     control: ControlArgs,
 }
@@ -91,6 +89,13 @@ impl Offer {
     }
 }
 
+fn secondary_address(text: &str) -> Result<SocketAddr, &'static str> {
+    match text.parse() {
+        Ok(SecondaryAddress { address, key: None }) => Ok(address),
+        _ => Err("give the address of a secondary, such as 192.0.2.7 or 192.0.2.7:5353"),
+    }
+}
+
 /// The algorithm of the key.
 const ALGORITHM: &str = "hmac-sha256";
 
@@ -103,7 +108,7 @@ pub(crate) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
     let rules = Vec::from_iter(args.zones.iter().map(|zone| transfer(&name, zone)));
     if args.remove {
         let (confirmation, zones) = match rules.is_empty() {
-            true => (remove(&client, &name, &args.confirm)?, String::new()),
+            true => (remove(&client, &name)?, String::new()),
             false => {
                 (remove_rules(&client, &in_all_views(&client, &rules)?)?, format!(" of {}", args.zones.join(", ")))
             }
@@ -116,7 +121,7 @@ pub(crate) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
             zone.parse().map_err(|error| CommandFailure::say(Exit::Usage, format!("{zone:?}: {error}")))?;
         if ask(client.send(ZONE.of(&origin)))?.zone.private {
             let loss = format!("{origin} is private, and {} would answer every client for it", args.name);
-            args.confirm.require(&loss, "Publish it anyway?", "nothing was published")?;
+            args.control.confirm.require(&loss, "Publish it anyway?", "nothing was published")?;
         }
     }
     let primaries = if args.at.is_empty() { own_addresses(&client, &args.notify)? } else { args.at.clone() };
@@ -125,12 +130,6 @@ pub(crate) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
             Exit::Usage,
             format!("no secondary can reach {address}; give --at a node's own address"),
         ));
-    }
-    let notified = args.notify.iter().map(|node| format!("{node}#{name}")).collect();
-    let notify = (!args.notify.is_empty()).then(|| ChangeSetting { add: notified, ..ChangeSetting::of(SECONDARIES) });
-    if let Some(change) = &notify {
-        // An invalid address must not leave a key and rules behind.
-        ask(client.send(CHANGE_SETTING.with(&ChangeSetting { dry_run: true, ..change.clone() })))?;
     }
     let known = ask(client.send(TSIG_KEYS))?.into_iter().find(|key| key.name == name);
     let key = match known {
@@ -146,8 +145,10 @@ pub(crate) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
         ask(client.send(ADD_RULE.with(rule)))?;
     }
     ask(client.send(KEEP_CATALOG.with(&true).of(&name)))?;
-    if let Some(change) = &notify {
-        change_as(&client, &args.confirm, change)?;
+    if !args.notify.is_empty() {
+        let add = args.notify.iter().map(|&address| SecondaryAddress { address, key: Some(name.clone()) }.to_string());
+        let change = &ChangeSetting { add: add.collect(), ..ChangeSetting::of(SECONDARIES) };
+        change_as(&client, change)?;
     }
     let offer = Offer { name, secret: key.secret, primaries };
     print(&format!("On a node of the other cluster:\n\n  grapevine zone follow '{}'\n", offer.show()))?;
@@ -175,27 +176,22 @@ fn transfer(key: &Name, zone: &str) -> String {
 }
 
 /// The addresses at which the members serve DNS. Those on loopback count only if all secondaries are on this machine too.
-fn own_addresses(client: &ControlClient, notified: &[String]) -> Result<Vec<SocketAddr>, CommandFailure> {
+fn own_addresses(client: &ControlClient, notified: &[SocketAddr]) -> Result<Vec<SocketAddr>, CommandFailure> {
     let status = ask(client.send(STATUS))?;
     let (own, mut addresses) = (&status.process.dns, Vec::new());
-    let port = own.iter().find(|it| !it.ip().is_loopback()).or(own.first()).map_or(53, SocketAddr::port);
     for member in status.node_status.members.iter().filter(|member| member.this_node || member.state.is_active()) {
-        if !member.this_node {
-            // Members do not report their listeners. They usually have this node's port, at their gossip address.
-            addresses.push(SocketAddr::new(member.gossip.ip(), port));
-            continue;
-        }
-        let at = |listener: &SocketAddr| match status.process.nat_address {
-            Some(public) if !listener.ip().is_loopback() => SocketAddr::new(public, listener.port()),
-            _ if listener.ip().is_unspecified() => SocketAddr::new(member.gossip.ip(), listener.port()),
+        let reported = status.overview.health.get(&member.name).map(|report| &report.health.dns);
+        // Behind NAT, a node is reached at the address that it advertises for gossip.
+        let is_behind_nat = status.process.nat_address.is_some();
+        let at = |listener: &SocketAddr| match listener.ip() {
+            ip if ip.is_unspecified() || is_behind_nat && !ip.is_loopback() => {
+                SocketAddr::new(member.gossip.ip(), listener.port())
+            }
             _ => *listener,
         };
-        addresses.extend(own.iter().map(at));
+        addresses.extend(if member.this_node { Some(own) } else { reported }.into_iter().flatten().map(at));
     }
-    let is_local = |text: &String| {
-        text.parse().or_else(|_| text.parse().map(|it: SocketAddr| it.ip())).is_ok_and(|it: IpAddr| it.is_loopback())
-    };
-    if !own.iter().all(|it| it.ip().is_loopback()) || !notified.iter().all(is_local) {
+    if !own.iter().chain(notified).all(|it| it.ip().is_loopback()) {
         addresses.retain(|address| !address.ip().is_loopback());
     }
     let mut seen = BTreeSet::new();
@@ -208,14 +204,14 @@ fn own_addresses(client: &ControlClient, notified: &[String]) -> Result<Vec<Sock
     Ok(addresses)
 }
 
-fn remove(client: &ControlClient, name: &Name, confirm: &ConfirmArgs) -> Result<Confirmation, CommandFailure> {
+fn remove(client: &ControlClient, name: &Name) -> Result<Confirmation, CommandFailure> {
     let settings = ask(client.send(SETTINGS))?.settings;
     let value = settings.into_iter().find(|setting| setting.key == SECONDARIES).and_then(|setting| setting.value);
 
     let suffix = format!("#{name}");
     let told: Vec<String> = strings(value.as_deref()).filter(|it| it.ends_with(&suffix)).collect();
     if !told.is_empty() {
-        change_as(client, confirm, &ChangeSetting { remove: told, ..ChangeSetting::of(SECONDARIES) })?;
+        change_as(client, &ChangeSetting { remove: told, ..ChangeSetting::of(SECONDARIES) })?;
     }
     let prefix = transfer(name, "");
     let mut rules = ask(client.send(RULES))?;
@@ -239,7 +235,7 @@ pub(crate) fn follow(args: &ZoneFollowArgs) -> Result<Exit, CommandFailure> {
         CommandFailure::say(Exit::Usage, message.to_owned())
     })?;
     let client = args.control.client()?.in_one_change();
-    check_primaries(&client, &offer.primaries, &args.confirm)?;
+    check_primaries(&client, &offer.primaries, &args.control.confirm)?;
     let key = SharedKey { name: offer.name.clone(), algorithm: ALGORITHM.to_owned(), secret: offer.secret };
     ask(client.send(ADD_TSIG_KEYS.with(&AddKeys { keys: vec![key], ..AddKeys::default() })))?;
     let primaries = offer.primaries.iter().map(ToString::to_string).collect();
@@ -256,11 +252,11 @@ fn check_primaries(
     confirm: &ConfirmArgs,
 ) -> Result<(), CommandFailure> {
     let own = ask(client.send(STATUS))?.process.dns;
+    // The addresses of this machine are those of the node only if the node runs here.
     let is_own = |primary: &SocketAddr| {
-        let is_wildcard = |it: &SocketAddr| it.ip().is_unspecified() && it.port() == primary.port();
         primary.ip().is_unspecified()
             || own.contains(primary)
-            || primary.ip().is_loopback() && own.iter().any(is_wildcard)
+            || (client.is_local() || primary.ip().is_loopback()) && is_own(*primary, &own)
     };
     let listed = Vec::from_iter(primaries.iter().map(ToString::to_string)).join(", ");
     let advice =

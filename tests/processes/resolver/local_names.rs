@@ -206,7 +206,8 @@ fn imported_names_outlast_blocking_rules_pauses_and_another_import() {
         "host-record=nas.lan,10.0.0.9\naddress=/www.corp.example/#",
         "local=/lan/\naddress=/wild.example/10.0.0.1\naddress=/bad.wild.example/",
     ] {
-        fs::write(&file, format!("no-resolv\nserver=127.0.0.1#{}\n{lines}\n", outside.dns.port())).expect("ours");
+        fs::write(&file, format!("no-hosts\nno-resolv\nserver=127.0.0.1#{}\n{lines}\n", outside.dns.port()))
+            .expect("ours");
         node.told(&["import", text(&file)]);
     }
     until("the closer rule", || dig(node.dns, &["+rec", "bad.wild.example"]).contains("(Blocked)"));

@@ -229,3 +229,51 @@ fn the_preview_is_short_and_its_advice_fits_the_scope_and_the_value_of_an_option
     );
     assert!(said(&it.import(&["--dry-run", "--verbose"])).contains("rule: 198.51.100.14/32 transfer z199.test."));
 }
+
+#[test]
+fn an_import_asks_until_the_cluster_has_the_options_of_bind() {
+    let scene = Scene::new();
+    let (node, config) = (scene.serving_node("one"), scene.path("named.conf"));
+    fs::write(scene.path("a.db"), ZONE).expect("the directory is ours");
+    fs::write(scene.path("b.db"), format!("{ZONE}@ NS second.example.\n")).expect("the directory is ours");
+    let losses = |options: &str, file: &str| {
+        fs::write(&config, format!("options {{ {options} }}; zone a.test {{ type primary; file {file}; }};"))
+            .expect("the directory is ours");
+        let preview = node.told(&["zone", "import", text(&config), "--dry-run"]);
+        preview.split("ZONE ").next().unwrap_or_default().to_owned()
+    };
+    assert_eq!(losses("", "a.db"), "");
+    assert!(losses("", "b.db").contains("transfers of a.test."), "it has a secondary");
+    assert_eq!(losses("allow-transfer { none; };", "b.db"), "");
+    assert_eq!(losses("dnssec-policy insecure; rate-limit { responses-per-second 5; log-only yes; };", "a.db"), "");
+    for options in [
+        "rate-limit { responses-per-second 50; exempt-clients { 127/8; }; };",
+        "allow-recursion { 10/8; localnets; }; forwarders port 9 { 127.0.0.1; };",
+        "allow-recursion { 10.1/16; };",
+    ] {
+        let advice = losses(options, "a.db");
+        assert!(advice.contains("settings set"), "{options}: {advice}");
+        for command in advice.split('`').filter_map(|part| part.strip_prefix("grapevine ")) {
+            node.told(&Vec::from_iter(command.split(' ').chain(["--yes"])));
+        }
+        assert_eq!(losses(options, "a.db"), "", "{options}");
+    }
+    fs::write(scene.path("a.db"), format!("{ZONE}ns 30 A 192.0.2.2\n")).expect("the directory is ours");
+    node.told(&["access", "add", "192.0.2.7 update all"]);
+    node.told(&["settings", "add", "dns.allow-transfer", "192.0.2.8"]);
+    let rights = losses("", "a.db");
+    assert!(rights.contains("192.0.2.7/32 update all") && rights.contains("lets 192.0.2.8/32 transfer"), "{rights}");
+    for minor in ["a.db:7: the TTL 30 differs", "programs on the nodes", "transfers of a.test.", "recursion"] {
+        assert!(rights.contains(minor), "{minor}: {rights}");
+    }
+}
+
+#[test]
+fn an_import_asks_about_a_signed_file_whose_signatures_nothing_renews() {
+    let it = Migration::start(
+        r#"zone a.test { type primary; file "a.db.signed"; };"#,
+        "dnssec-keygen -a 13 -f KSK a.test; dnssec-signzone -z -S -o a.test a.db; rm K*.private",
+    );
+    let asked = it.import(&[]);
+    assert!(asked.status.code() == Some(2) && said(&asked).contains("signatures will expire"), "{}", said(&asked));
+}

@@ -177,10 +177,22 @@ fn an_outer_cluster_answers_for_all_zones_and_holds_no_keys() {
         (&inner, &["publish", "edge", "absent.example"], "absent.example"),
         (&inner, &["publish", "", ORIGIN], "cannot be part of a name"),
         (&inner, &["publish", "edge"], "ZONE"),
+        (&inner, &["publish", "edge", ORIGIN, "--notify", "192.0.2.7#k"], "the address of a secondary"),
     ] {
         let refused = node.ctl(&[&["zone"], arguments].concat());
         assert!(!refused.status.success() && said(&refused).contains(reason), "{}", said(&refused));
     }
+}
+
+#[test]
+fn an_offer_has_the_dns_address_of_each_member() {
+    let cluster = Cluster::start(2);
+    let [one, two] = [0, 1].map(|index| &cluster.nodes[index]);
+    assert_ne!(one.dns.port(), two.dns.port());
+    until("both addresses", || {
+        let offer = one.told(&["zone", "publish", "edge", "all"]);
+        [one, two].iter().all(|node| offer.contains(&node.dns.to_string()))
+    });
 }
 
 /// Lets a primary serve a version of a catalog with these records.

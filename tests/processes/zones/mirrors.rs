@@ -293,7 +293,7 @@ fn an_import_from_files_takes_over_rights_and_names_the_rest() {
     let rights = "allow-update { key ext; }; allow-query { 10/8; };";
     let write = |name: &str, text: String| fs::write(scene.path(name), text).expect("writable");
     write("named.conf", format!("{old_key}{key}{}include \"named.conf.l*\";\n", zone("a.test", rights)));
-    write("named.conf.local", zone("b.test", ""));
+    write("named.conf.local", zone("b.test", "allow-transfer { none; };"));
     let node = &cluster.nodes[0];
     let done = node.told(&["zone", "import", text(&scene.path("named.conf")), "--yes"]);
     for part in
@@ -308,7 +308,8 @@ fn an_import_from_files_takes_over_rights_and_names_the_rest() {
     assert!(!node.told(&["status"]).contains("declared"), "{}", node.told(&["status"]));
     assert!(node.told(&["zone", "import", text(&scene.path("named.conf.local"))]).contains("1 zone imported"), "again");
 
-    write("views.conf", format!("view out {{ {} }}; view in {{ {} }};", zone("c.test", ""), zone("c.test", "")));
+    let in_both = zone("c.test", "allow-transfer { none; };");
+    write("views.conf", format!("view out {{ {in_both} }}; view in {{ {in_both} }};"));
     let refused = node.ctl(&["zone", "import", text(&scene.path("views.conf"))]);
     assert!(said(&refused).contains("--view") && refused.status.code() == Some(2), "{}", said(&refused));
     assert!(dig(node.dns, &["c.test", "SOA"]).contains("REFUSED"));

@@ -87,7 +87,7 @@ fn an_import_lifts_only_its_own_block_and_keeps_its_groups_apart() {
     node.run_all(
         "blocklist add ads http://l.test/ads\ngroup add kids 10.0.0.1\nsettings add resolver.allow 10.0.0.0/8",
     );
-    import("dnsmasq.conf", "address=/corp.example/\nserver=/ok.corp.example/#\n");
+    import("dnsmasq.conf", "no-hosts\naddress=/corp.example/\nserver=/ok.corp.example/#\n");
     until("the list", || is_blocked(node, "ads.ok.corp.example"));
     assert_eq!(["x.corp.example", "www.ok.corp.example"].map(|name| is_blocked(node, name)), [true, false]);
 
@@ -107,7 +107,7 @@ fn an_import_lifts_only_its_own_block_and_keeps_its_groups_apart() {
     assert_eq!(["games.example", "school.example"].map(|name| node.blocks("10.0.0.3", name, &[])), [true, false]);
 
     let domains = String::from_iter((0..101).map(|number| format!("local=/site{number}.example/\n")));
-    assert!(import("dnsmasq.conf", &domains).contains("101 local-only domains"));
+    assert!(import("dnsmasq.conf", &(domains + "no-hosts\n")).contains("101 local-only domains"));
 }
 
 #[test]

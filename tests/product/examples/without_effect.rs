@@ -10,7 +10,7 @@ const SILENT: &str = "198.51.100.99";
 
 /// Runs a command that must fail with this text, and leave no change.
 #[track_caller]
-fn assert_refused(node: &Node, line: &str, reason: &str) {
+pub(super) fn assert_refused(node: &Node, line: &str, reason: &str) {
     let before = node.get("/v1/changes");
     let output = node.ctl(&Vec::from_iter(line.split(' ')));
     assert!(!output.is_ok() && output.said().contains(reason), "{line}: {}", output.said());
@@ -95,4 +95,34 @@ fn an_offer_needs_an_address_that_leads_to_the_other_cluster() {
     assert_refused(node, &format!("zone follow {offer}"), "this node itself");
     let (key, _) = offer.split_once('@').expect("its addresses");
     assert_refused(node, &format!("zone follow {key}@{SILENT}:53"), "cannot connect");
+}
+
+#[test]
+fn an_import_asks_before_it_leaves_out_hosts_zones_or_a_protection() {
+    let cluster = with_upstream();
+    let node = &cluster.nodes[0];
+    node.run("settings set resolver.no-rebinding false");
+    for (name, content, loss) in [
+        ("dnsmasq.conf", "address=/ads.example/\n", "/etc/hosts"),
+        ("dnsmasq.conf", "no-hosts\nstop-dns-rebind\n", "keeps resolver.no-rebinding = false"),
+        (
+            "unbound.conf",
+            "server:\n local-zone: ads.example refuse\nrpz:\n name: feed\n primary: 192.0.2.1\n",
+            "zone mirror feed",
+        ),
+        (
+            "unbound.conf",
+            "server:\n local-zone: ads.example refuse\nauth-zone:\n name: corp.test\n zonefile: z\n",
+            "corp.test.zone",
+        ),
+        (
+            "AdGuardHome.yaml",
+            "schema_version: 29\nuser_rules: ['||ads.example^', '||192.0.2.1^']\n",
+            "filtered by address",
+        ),
+    ] {
+        let file = cluster.scene.path(name);
+        fs::write(&file, content).expect("writable");
+        assert_refused(node, &format!("resolver import {}", text(&file)), loss);
+    }
 }

@@ -3,8 +3,6 @@
 use crate::named_conf::{LeftOut, LeftOutReason, NoContent};
 use crate::zone::Name;
 
-const UPSTREAMS: &str = "name the resolvers with `grapevine settings set resolver.upstreams ADDRESS…`";
-const RESOLVING: &str = "name the clients with `grapevine settings set resolver.allow NETWORK…`";
 const ENCRYPTED: &str = "give the certificate and addresses in [dns.tls] of grapevine.toml";
 
 /// Statements that users would miss, and what to do.
@@ -14,13 +12,22 @@ const ADVICE: &[(&[&str], &str)] = &[
         &["match-clients", "match-destinations"],
         "the view is not imported; `grapevine view add` adds one, and `grapevine zone set ZONE private` restricts a zone",
     ),
-    (&["forward"], UPSTREAMS),
-    (&["recursion", "allow-recursion-on"], RESOLVING),
+    (&["forwarders"], "forward each delegated subdomain with `grapevine settings add resolver.routes DOMAIN=ADDRESS`"),
+    (
+        &["allow-recursion-on", "allow-query-cache-on"],
+        "nodes resolve on all their addresses; name the clients with `grapevine settings set resolver.allow NETWORK…`",
+    ),
+    (
+        &["allow-new-zones"],
+        "the zones from `rndc addzone` are not in this file; import what `named-nzd2nzf` prints, or the .nzf file",
+    ),
+    (&["dns64"], "`grapevine settings set resolver.dns64 PREFIX`"),
+    (&["bogus"], "nodes query these servers too; block them in a firewall"),
     (
         &["listen-on", "listen-on-v6", "port"],
         "name the addresses as `listen` in [dns] of grapevine.toml, or with `--dns`",
     ),
-    (&["trust-anchors", "trusted-keys", "managed-keys"], "`grapevine settings set resolver.validate true`"),
+    (&["trust-anchors", "trusted-keys", "managed-keys"], "only the root zone has a trust anchor here"),
     (&["catalog-zones"], "mirror the catalog with `grapevine zone mirror CATALOG ADDRESS --catalog`"),
     (&["rrset-order", "sortlist"], "`grapevine settings set dns.rotate true` changes the order of records"),
     (&["max-cache-size"], "set `cache-size` in [resolver] of grapevine.toml"),
@@ -32,17 +39,20 @@ const ADVICE: &[(&[&str], &str)] = &[
     ),
 ];
 
+fn advice_for(statement: &str) -> Option<&'static str> {
+    ADVICE.iter().find(|(names, _)| names.contains(&statement)).map(|(_, advice)| *advice)
+}
+
+/// Whether there is more to say about a statement than its name.
+pub(super) fn has_advice(left_out: &LeftOut) -> bool {
+    left_out.reason != LeftOutReason::Unsupported || advice_for(&left_out.what).is_some()
+}
+
 /// The statement, the consequence, and the command or setting that replaces it.
 pub(super) fn with_advice(left_out: &LeftOut) -> String {
     let advice = match &left_out.reason {
         _ if left_out.is_database() => "zones in a database are transferred: import them with `--from ADDRESS`".to_owned(),
-        LeftOutReason::Unsupported if !left_out.zones.is_empty() && left_out.what.starts_with("forward") => {
-            "forward each delegated subdomain with `grapevine settings add resolver.routes DOMAIN=ADDRESS`".to_owned()
-        }
-        LeftOutReason::Unsupported => {
-            let advice = ADVICE.iter().find(|(names, _)| names.contains(&left_out.what.as_str()));
-            advice.map_or("it has no counterpart here", |(_, advice)| advice).to_owned()
-        }
+        LeftOutReason::Unsupported => advice_for(&left_out.what).unwrap_or("it has no counterpart here").to_owned(),
         LeftOutReason::Setting { key, values } => {
             let values = if values.is_empty() { "VALUE…".to_owned() } else { values.join(" ") };
             let scope = if left_out.zones.is_empty() { "" } else { "it can only be set for all zones: " };
@@ -63,6 +73,9 @@ pub(super) fn with_advice(left_out: &LeftOut) -> String {
             "a secondary zone cannot differ between views; save it as a file, and apply that".to_owned()
         }
         LeftOutReason::InheritedZone => "a view has every zone of the base; HIDE hides single names".to_owned(),
+        LeftOutReason::KeyInView => {
+            "the client's address selects the view of a query; a key selects it only for transfers and updates".to_owned()
+        }
         LeftOutReason::RuleInView => {
             "its clients can be in other views too; give this view's clients a key or a narrower network with \
              `grapevine access add --view`"
@@ -79,8 +92,8 @@ pub(super) fn with_advice(left_out: &LeftOut) -> String {
             format!("{why}; its zones and keys are missing here: `named-checkconf -p` prints them too")
         }
         LeftOutReason::InvalidRule(error) => error.to_string(),
-        LeftOutReason::Clients { action, origin } => {
-            format!("add a rule for the clients that are meant: `grapevine access add CLIENT {action} {origin}`")
+        LeftOutReason::Clients { action } => {
+            format!("add a rule for the clients that are meant: `grapevine access add CLIENT {action} ZONE`")
         }
         LeftOutReason::LocalPolicy => {
             "its key is made anew at each start of named: make one with `grapevine tsig add NAME`, and allow it with \

@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{anyhow, bail};
 
+use super::existing::ExistingCluster;
 use super::plan::{Plan, Transfer};
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, print};
-use crate::features::access::RULES;
+use crate::cli::{CommandFailure, ControlArgs, Exit, print};
 use crate::features::zones::read;
-use crate::named_conf::{BindServer, expand, parse, read_all_views, read_one_view};
-use crate::text::{plural, text_of};
+use crate::named_conf::{BindOptions, BindServer, expand, parse, read_all_views, read_one_view};
+use crate::text::text_of;
 use crate::view::View;
 use crate::zone::Name;
 
@@ -40,33 +40,31 @@ pub(crate) struct ZoneImportArgs {
     #[arg(long)]
     verbose: bool,
     #[command(flatten)]
-    confirm: ConfirmArgs,
-    #[command(flatten)]
     control: ControlArgs,
 }
 
 pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
     let home = args.file.parent().map(PathBuf::from).unwrap_or_default();
-    let (server, views) = args.read(&home)?;
+    let ((server, views), options) = args.read(&home)?;
     if server.zones.is_empty() && server.keys.keys.is_empty() && server.keys.unusable.is_empty() {
         return Err(args.unusable("there is no zone and no key in it"));
     }
     let directory = server.directory.as_ref().map_or_else(|| home.clone(), |path| home.join(path));
     let transfer = args.from.clone().map(|address| Transfer { address, key: args.key.clone() });
     let mut plan = Plan::new(server, views, &directory, transfer.as_ref());
-    match args.control.ask(RULES) {
+    let existing = match ExistingCluster::fetch(&args.control) {
         // A preview needs no node.
-        Err(_) if args.dry_run => {}
-        existing => plan.compare_rules(&existing?),
-    }
+        Err(_) if args.dry_run => ExistingCluster::default(),
+        existing => existing?,
+    };
+    existing.compare(&options, &mut plan);
     print(&plan.preview(args.verbose))?;
     if args.dry_run {
         return Ok(Exit::Ok);
     }
     if !plan.losses.is_empty() {
-        let consequence =
-            format!("nothing was imported yet, because of {} above", plural(plan.losses.len(), "difference"));
-        args.confirm.require(&consequence, "Import the zones anyway?", "nothing was imported")?;
+        let consequence = "nothing was imported yet, because of the differences above";
+        args.control.confirm.require(consequence, "Import the zones anyway?", "nothing was imported")?;
     }
     plan.execute(&args.control.client()?.in_one_change())
 }
@@ -76,7 +74,7 @@ impl ZoneImportArgs {
         CommandFailure::say(Exit::Usage, format!("{}: {error}", self.file.display()))
     }
 
-    fn read(&self, home: &Path) -> Result<(BindServer, Vec<View>), CommandFailure> {
+    fn read(&self, home: &Path) -> Result<((BindServer, Vec<View>), BindOptions), CommandFailure> {
         let wrong = |error: String| CommandFailure::say(Exit::Usage, error);
         let text = read_words(&self.file).map_err(|error| self.unusable(error))?;
         let statements = parse(&self.file.display().to_string(), &text).map_err(|error| wrong(error.to_string()))?;
@@ -87,7 +85,7 @@ impl ZoneImportArgs {
             (None, None) => read_all_views(&statements),
             (view, _) => read_one_view(&statements, view.as_deref()).map(|server| (server, Vec::new())),
         };
-        server.map_err(|error| self.unusable(error))
+        Ok((server.map_err(|error| self.unusable(error))?, BindOptions::read(&statements)))
     }
 }
 

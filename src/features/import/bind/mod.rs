@@ -6,6 +6,7 @@
 //! zone_file   a zone's content, with the updates in its journal
 //! signing     the DNSSEC keys beside the zones
 //! privacy, views, advice    restricted zones; views; the replacements of other statements
+//! existing    the differences between BIND's options and the cluster's rules and settings
 //! preview     the text of a plan
 //! execution   the requests
 //! ```
@@ -13,6 +14,7 @@
 mod advice;
 mod command;
 mod execution;
+mod existing;
 mod plan;
 mod preview;
 mod privacy;

@@ -1,19 +1,21 @@
 //! The steps of an import, and the differences from BIND that remain.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
-use super::advice::{why_skipped, with_advice};
+use super::advice::{has_advice, why_skipped, with_advice};
+use super::preview::some;
 use super::privacy::PrivateImports;
 use super::signing::KeySearch;
 use super::views::overlay_text;
 use super::zone_file::StoredZone;
-use crate::access::{AccessRule, ClientAction, TsigKey};
+use crate::access::{AccessRule, TsigKey};
 use crate::features::dnssec::SignZone;
 use crate::features::secondary::MirrorRequest;
 use crate::named_conf::{BindServer, BindZone, ZoneSource};
+use crate::text::plural;
 use crate::view::View;
-use crate::zone::{Name, Zone};
+use crate::zone::{Name, RecordType, Zone};
 
 /// The running server that the zones are transferred from.
 pub(super) struct Transfer {
@@ -29,8 +31,8 @@ pub(super) enum Step {
         text: String,
     },
     Mirror(MirrorRequest),
-    /// Leaves the zone out, for this reason.
-    Skip(String),
+    /// Leaves the zone out. The reason is here unless it is among the losses.
+    Skip(Option<String>),
     /// The zone's file cannot be used.
     Unreadable,
 }
@@ -45,10 +47,16 @@ pub(super) struct Plan {
     pub(super) signings: BTreeMap<Name, SignZone>,
     /// The key files of each zone in the first view that has it.
     key_names: HashMap<Name, Vec<String>>,
+    /// The zones whose records name no server but their primary.
+    without_secondaries: HashSet<Name>,
     pub(super) rules: Vec<AccessRule>,
     pub(super) private: PrivateImports,
     /// The records, signatures, restrictions and rights that are lost or widened. They need a confirmation.
     pub(super) losses: Vec<String>,
+    /// The differences that come from defaults, or from mistakes in files. They are part of a question, but cause none.
+    pub(super) minor: Vec<String>,
+    /// The first warning about each zone file.
+    warnings: BTreeMap<PathBuf, String>,
     /// The other things that are not imported.
     pub(super) notes: Vec<String>,
 }
@@ -73,6 +81,11 @@ impl Plan {
         plan.private = PrivateImports(restricted);
         plan.losses.extend(plan.private.losses());
         plan.note_public_view(&server);
+        plan.note_default_transfers(&server.zones);
+        plan.minor.extend(plan.warnings.values().next().map(|first| {
+            let files = plural(plan.warnings.len(), "zone file");
+            format!("likely mistakes in {files}, which BIND may read differently, such as {first}")
+        }));
         plan.add_rules(server, transfer.is_some());
         plan
     }
@@ -106,8 +119,13 @@ impl Plan {
             }
         };
         self.add_signing(zone, signing);
-        let StoredZone { file, zone, text, lost_layout, lost_updates, .. } = stored;
+        let StoredZone { file, zone, text, lost_layout, lost_updates, warning, .. } = stored;
+        self.warnings.extend(warning.map(|warning| (file.clone(), warning)));
         self.losses.extend(lost_updates);
+        let is_primary = |server: &[u8]| server.eq_ignore_ascii_case(zone.soa().mname.as_wire());
+        if zone.apex().get(RecordType::NS).is_some_and(|servers| servers.rdatas().all(is_primary)) {
+            self.without_secondaries.insert(origin.clone());
+        }
         let layout =
             |why| format!("{}: its comments and layout, because {why}; the records are complete", file.display());
         self.notes.extend(lost_layout.map(layout));
@@ -132,25 +150,22 @@ impl Plan {
                 "the program that signs the file of {origin}: the cluster signs the zone with the keys beside it from now on"
             ));
         }
+        if found.is_some() && storage.is_going_insecure {
+            self.notes.push(format!(
+                "the removal of the signatures of {base}: `grapevine dnssec unsign {base}` continues it"
+            ));
+        }
         if let Some(keys) = found {
             self.signings.entry(base).or_insert(keys);
         }
     }
 
-    /// Lists the rules that the cluster has for the imported zones, and BIND lacks.
-    pub(super) fn compare_rules(&mut self, existing: &[String]) {
-        let planned = HashSet::<String>::from_iter(self.rules.iter().map(ToString::to_string));
-        let imported = self.imported_zones();
-        let is_for_imported = |rule: &AccessRule| rule.zone().is_some_and(|zone| imported.contains(zone));
-        let other = existing
-            .iter()
-            .filter(|rule| !planned.contains(*rule) && rule.parse().is_ok_and(|it| is_for_imported(&it)));
-        self.losses.extend(other.map(|rule| {
-            format!("the cluster keeps a rule that BIND lacks; `grapevine access remove {rule}` removes it")
-        }));
+    /// Whether all clients may query some imported zone.
+    pub(super) fn has_public_zone(&self) -> bool {
+        self.steps.iter().any(|(origin, step)| step.is_import() && !self.private.contains(origin))
     }
 
-    fn imported_zones(&self) -> HashSet<Name> {
+    pub(super) fn imported_zones(&self) -> HashSet<Name> {
         self.steps.iter().filter(|(_, step)| step.is_import()).map(|(origin, _)| origin.without_view()).collect()
     }
 
@@ -159,7 +174,7 @@ impl Plan {
         let mirror = |primaries, key| Step::Mirror(MirrorRequest { primaries, key, ..MirrorRequest::default() });
         let (why, is_loss) = match (source, transfer) {
             (ZoneSource::Primaries(primaries, key), _) => {
-                if storage.is_signed {
+                if storage.is_signed && !storage.is_going_insecure {
                     self.losses.push(format!(
                         "the signatures of {origin}: BIND adds them to the zone of its primaries, and nodes sign no secondary zone"
                     ));
@@ -185,7 +200,7 @@ impl Plan {
             }
         };
         self.losses.extend(is_loss.then(|| format!("zone {origin}: {why}")));
-        Step::Skip(why)
+        Step::Skip((!is_loss).then_some(why))
     }
 
     /// The running server goes away. Until then it helps if the primaries do not know the nodes yet.
@@ -212,8 +227,7 @@ impl Plan {
 
     /// The zones of a view that is imported alone are for all clients.
     fn note_public_view(&mut self, server: &BindServer) {
-        let is_public = |(origin, step): &(Name, Step)| step.is_import() && !self.private.contains(origin);
-        if let Some(view) = server.restricted_view.as_ref().filter(|_| self.steps.iter().any(is_public)) {
+        if let Some(view) = server.restricted_view.as_ref().filter(|_| self.has_public_zone()) {
             self.losses.push(format!(
                 "the clients of the view {view}: its zones are served to everybody. Without --view and --from, all views \
                  are imported; `grapevine zone set ZONE private` restricts a zone"
@@ -221,10 +235,43 @@ impl Plan {
         }
     }
 
+    /// No rule lets every client transfer a zone, because BIND 9.20 does not either. Secondaries that rely on that default expire.
+    fn note_default_transfers(&mut self, zones: &[BindZone]) {
+        let open =
+            zones.iter().zip(&self.steps).filter(|(zone, (_, step))| zone.has_default_transfers && step.is_import());
+        let (mut with_secondaries, mut others) = (BTreeSet::new(), BTreeSet::new());
+        for (zone, _) in open {
+            let is_primary = !matches!(zone.source, ZoneSource::Primaries(..));
+            let may_have_some = zone.has_also_notify || is_primary && !self.without_secondaries.contains(&zone.origin);
+            if may_have_some { &mut with_secondaries } else { &mut others }
+                .insert(zone.origin.without_view().to_string());
+        }
+        others.retain(|zone| !with_secondaries.contains(zone));
+        for (zones, list) in [(with_secondaries, &mut self.losses), (others, &mut self.minor)] {
+            list.extend((!zones.is_empty()).then(|| {
+                format!(
+                    "transfers of {}: without allow-transfer, BIND before 9.20 permits them to every client; allow each \
+                     secondary with `grapevine access add ADDRESS transfer ZONE`",
+                    some(&zones, "zone")
+                )
+            }));
+        }
+    }
+
     /// Adds the keys, the access rules, and the statements without a counterpart.
     fn add_rules(&mut self, BindServer { keys, mut rules, left_out, .. }: BindServer, is_transferred: bool) {
+        let mut others = BTreeSet::new();
         for left_out in left_out.iter().filter(|it| !(is_transferred && it.is_database())) {
-            if left_out.is_loss() { &mut self.losses } else { &mut self.notes }.push(with_advice(left_out));
+            if left_out.is_loss() {
+                self.losses.push(with_advice(left_out));
+            } else if has_advice(left_out) {
+                self.notes.push(with_advice(left_out));
+            } else {
+                others.insert(left_out.what.as_str());
+            }
+        }
+        if !others.is_empty() {
+            self.notes.push(format!("options without a counterpart here: {}", Vec::from_iter(others).join(", ")));
         }
         // The rules of any other zone would apply to the cluster's zone with that name.
         let (imported, skipped) = (self.imported_zones(), self.steps.iter().filter(|(_, step)| !step.is_import()));
@@ -234,11 +281,6 @@ impl Plan {
             rule.zone().is_some_and(|zone| imported.contains(zone) && !is_skipped(zone))
         });
         rules.extend(self.private.rules());
-        if !imported.is_empty() && rules.iter().all(|rule| rule.action() != ClientAction::Transfer) {
-            let note = "without allow-transfer, BIND before 9.20 lets every client transfer zones; allow each secondary with \
-                        `grapevine access add ADDRESS transfer ZONE`";
-            self.notes.push(note.to_owned());
-        }
         for (name, why) in &keys.unusable {
             let key = name.parse::<Name>().ok();
             let is_followed = |(_, step): &(Name, Step)| matches!(step, Step::Mirror(request) if request.key == key);

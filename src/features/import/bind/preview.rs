@@ -10,7 +10,7 @@ use crate::text::plural;
 use crate::zone::Name;
 
 /// The most zones, rules and notes that are listed without `--verbose`.
-const MAX_LINES: usize = 25;
+const MAX_LINES: usize = 12;
 /// The most clients or zones that one line names.
 const MAX_NAMED: usize = 3;
 
@@ -18,7 +18,10 @@ impl Plan {
     /// `is_verbose` to list every zone and every rule.
     pub(super) fn preview(&self, is_verbose: bool) -> String {
         let limit = if is_verbose { usize::MAX } else { MAX_LINES };
-        let mut text = section("differences from BIND that need a confirmation:", &self.losses, usize::MAX);
+        let (mut losses, mut notes) = (self.losses.clone(), Vec::new());
+        if losses.is_empty() { &mut notes } else { &mut losses }.extend_from_slice(&self.minor);
+        notes.extend_from_slice(&self.notes);
+        let mut text = section("differences from BIND that need a confirmation:", &losses, usize::MAX);
         let mut table = TextTable::new(&["ZONE", "ACTION"]);
         for (origin, step) in self.steps.iter().take(limit) {
             table.row([origin.to_string(), self.action(origin, step)]);
@@ -34,7 +37,7 @@ impl Plan {
         };
         text.extend(rules.iter().take(limit).map(|rule| format!("rule: {rule}\n")));
         text += &omitted(rules.len(), limit, "");
-        text + "\n" + &section("not imported:", &self.notes, limit)
+        text + "\n" + &section("not imported:", &notes, limit)
     }
 
     fn action(&self, origin: &Name, step: &Step) -> String {
@@ -42,7 +45,8 @@ impl Plan {
             Step::Create { file, .. } if origin.has_view() => format!("read the differences in {}", file.display()),
             Step::Create { file, .. } => format!("read {}", file.display()),
             Step::Mirror(request) => format!("follow {}", request.primaries.join(", ")),
-            Step::Skip(why) => return format!("skip, because {why}"),
+            Step::Skip(Some(why)) => return format!("skip, because {why}"),
+            Step::Skip(None) => return "skip, for the reason above".to_owned(),
             Step::Unreadable => return "skip, because its file cannot be used".to_owned(),
         };
         let signed = if self.signings.contains_key(&origin.without_view()) { ", sign with its keys" } else { "" };
@@ -80,7 +84,8 @@ fn grouped(rules: &[AccessRule]) -> Vec<String> {
     zones.into_iter().map(line).collect()
 }
 
-fn some(all: &BTreeSet<String>, noun: &str) -> String {
+/// A few of these, and their number if there are more.
+pub(super) fn some(all: &BTreeSet<String>, noun: &str) -> String {
     let named = Vec::from_iter(all.iter().take(MAX_NAMED).map(String::as_str)).join(", ");
     if all.len() > MAX_NAMED { format!("{} ({named}, …)", plural(all.len(), noun)) } else { named }
 }

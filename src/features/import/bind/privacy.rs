@@ -1,7 +1,8 @@
 //! Imports the zones that BIND restricts as private zones.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use super::preview::some;
 use crate::access::AccessRule;
 use crate::cli::{CommandFailure, ask};
 use crate::client::{ClientError, ControlClient};
@@ -26,15 +27,15 @@ impl PrivateImports {
 
     /// The clients that BIND answers, and that the zones refuse.
     pub(super) fn losses(&self) -> Vec<String> {
-        let mut zones = BTreeMap::<&str, Vec<String>>::new();
+        let mut zones = BTreeMap::<&str, BTreeSet<String>>::new();
         for (origin, clients) in &self.0 {
-            clients.left_out.iter().for_each(|part| zones.entry(part).or_default().push(origin.to_string()));
+            clients.left_out.iter().for_each(|part| zones.entry(part).or_default().extend([origin.to_string()]));
         }
-        let loss = |(part, zones): (&str, Vec<String>)| {
+        let loss = |(part, zones): (&str, BTreeSet<String>)| {
             format!(
                 "no query rule can describe {part} (in {}), so these clients are refused until you allow them with `grapevine \
                  access add CLIENT query ZONE`",
-                zones.join(", ")
+                some(&zones, "zone")
             )
         };
         zones.into_iter().map(loss).collect()

@@ -21,23 +21,22 @@ impl KeySearch {
         storage: &ZoneStorage,
     ) -> Result<Option<SignZone>, String> {
         let (origin, has_signatures) = (stored.zone.origin(), stored.zone.is_signed());
-        if !storage.is_signed && !has_signatures {
+        let served = stored.signed_copy.as_ref().or(has_signatures.then_some(&stored.zone));
+        if !has_signatures && (!storage.is_signed || storage.is_going_insecure && !served.is_some_and(Zone::is_signed))
+        {
             return Ok(None);
         }
         let of_keys = storage.key_directory.as_ref().map_or_else(|| directory.to_owned(), |it| directory.join(it));
         match self.usable(stored, &of_keys) {
             Ok(keys) => {
-                let served = stored.signed_copy.as_ref().or(has_signatures.then_some(&stored.zone));
                 let denial = served.map_or(storage.has_nsec3, Zone::has_nsec3).then(|| "nsec3".to_owned());
                 // BIND withholds the CDS records of a new zone while caches can have answers without signatures.
                 let in_use = stored.signed_copy.as_ref().is_none_or(|copy| copy.apex().get(RecordType::CDS).is_some());
                 Ok(Some(SignZone { denial, in_use, ..keys }))
             }
-            // Another program has signed the file, and keeps doing that.
-            Err(_) if !storage.is_signed => Ok(None),
             Err(why) if has_signatures => Err(format!(
-                "the signing of {origin}, because {why}: its signatures will expire, and it accepts no updates, until \
-                 `grapevine dnssec sign {origin} --key FILE` has imported its keys"
+                "the signing of {origin}, because {why}: it accepts no updates, and its signatures will expire. Import \
+                 its keys with `grapevine dnssec sign {origin} --key FILE`, or apply each newly signed file"
             )),
             Err(why) => Err(format!(
                 "the signatures of {origin}, because {why}: validating resolvers refuse the unsigned zone while its parent \

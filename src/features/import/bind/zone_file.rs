@@ -21,6 +21,8 @@ pub(super) struct StoredZone {
     pub(super) lost_layout: Option<&'static str>,
     /// The message about a journal that cannot be used.
     pub(super) lost_updates: Option<String>,
+    /// The first warning about the file, with its position.
+    pub(super) warning: Option<String>,
     /// The copy that BIND signs and serves with `inline-signing`.
     pub(super) signed_copy: Option<Zone>,
 }
@@ -63,12 +65,14 @@ impl StoredZone {
             content.rrsets.retain(|(_, rtype), _| *rtype != RecordType::SIGNING_STATE);
         }
         let zone = Zone::from_content(&content);
+        let warning = source.as_ref().and_then(|(parsed, _)| parsed.warnings().first());
+        let warning = warning.map(|it| format!("{}:{}: {}", it.path, it.line, it.message));
         let kept = source.map(|(parsed, bytes)| with_layout(&parsed, bytes, (content != written).then_some(&zone)));
         let (text, lost_layout) = match kept {
             Some(Ok(text)) => (text, None),
             other => (String::from_utf8(render(&zone, None))?, other.and_then(Result::err)),
         };
-        Ok(StoredZone { file, zone, text, lost_layout, lost_updates, signed_copy })
+        Ok(StoredZone { file, zone, text, lost_layout, lost_updates, warning, signed_copy })
     }
 
     /// Removes the records that a signer has added. The cluster makes its own.

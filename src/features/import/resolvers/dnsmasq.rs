@@ -41,7 +41,7 @@ pub(super) fn read(file: &ConfigFile, includes: &mut Includes) -> Option<Importe
             }
             None => imported
                 .report
-                .note("dnsmasq also answers from this file; copy it beside the main file, and repeat the import"),
+                .lose("dnsmasq also answers from this file; copy it beside the main file, or add no-hosts"),
         }
     }
     import(&lines, &hosts, includes, &mut imported);
@@ -159,7 +159,7 @@ fn setting(line: &Line, lines: &Lines, imported: &mut Imported) -> bool {
         }
         ("trust-anchor", _) if is_public_root_key(&line.parts.join(" ")) => imported.report.without_effect(),
         ("trust-anchor", _) => {
-            imported.report.note("only the root zone has a trust anchor; resolver.trust-anchor names a file with it")
+            imported.report.lose("only the root zone has a trust anchor; resolver.trust-anchor names a file with it")
         }
         // Other functions look for these.
         (key, _) => {

@@ -76,7 +76,7 @@ impl Imported {
         let Some(domain) = self.domain_name(parent.unwrap_or(name)) else { return };
         let owner = if parent.is_some() { domain.child(b"*").ok() } else { Some(domain).filter(|it| !it.is_root()) };
         let Some(owner) = owner.filter(|it| it.as_wire().len() + ZONE.len() <= MAX_WIRE_NAME) else {
-            return self.report.note_part(format!("{name} {data}"), "the name is empty or too long");
+            return self.report.lose_part(format!("{name} {data}"), "the name is empty or too long");
         };
         let Some(data) = self.canonical(&owner, data) else { return };
         let rtype = data.split(' ').next().unwrap_or_default();
@@ -220,8 +220,7 @@ impl Imported {
         let removals = owners.iter().map(|owner| format!("remove {owner}\n"));
         let lines: String = removals.chain(records.iter().map(|record| format!("add {record}"))).collect();
         let ttl = Some(existing.soa().ttl);
-        let edit =
-            EditOne { zone, verb: RecordVerb::Batch, lines, ttl, expect: None, declare: true, accept_loss: false };
+        let edit = EditOne { zone, verb: RecordVerb::Batch, lines, ttl, expect: None, declare: true };
         (!edit.lines.is_empty()).then_some(OneChange::Records(edit))
     }
 }

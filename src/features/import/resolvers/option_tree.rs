@@ -77,7 +77,7 @@ impl OptionTree {
     pub(super) fn texts(&mut self, path: &str, report: &mut Report) -> Vec<String> {
         let items = self.items(path, report);
         for item in items.iter().filter(|item| item.is_object() || item.is_array()) {
-            report.note_part(format!("{item} in {path}"), "it is not a string; put it in quotes");
+            report.lose_part(format!("{item} in {path}"), "it is not a string; put it in quotes");
         }
         items.iter().filter_map(scalar).filter(|text| !text.is_empty()).collect()
     }
@@ -101,7 +101,7 @@ impl OptionTree {
         let value = self.take(path, report);
         let read = read(&value);
         if read.is_none() && !value.is_null() {
-            report.note(format!("its value must be {wanted}"));
+            report.lose(format!("its value must be {wanted}"));
         }
         read
     }

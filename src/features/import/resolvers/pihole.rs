@@ -168,7 +168,7 @@ impl Backup {
         );
         if self.tables.is_empty() {
             report.begin_key("lists, rules, groups and dnsmasq.d");
-            report.note("they are not in this file; import a backup from Settings, Teleporter");
+            report.lose("they are not in this file; import a backup from Settings, Teleporter");
         }
         dnsmasq::import(&lines, &hosts, includes, &mut imported);
         if imported.settings.lists.get("resolver.upstreams").is_none_or(|list| list.is_empty()) {

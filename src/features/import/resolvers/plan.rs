@@ -21,9 +21,21 @@ use crate::net::network;
 use crate::resolver::UpstreamAddress;
 use crate::settings::strings;
 use crate::text::shell_word;
-use crate::zone::Zone;
+use crate::validation_policy::is_private_use;
+use crate::zone::{Name, Zone};
 
 const UPSTREAMS: &str = "resolver.upstreams";
+/// The settings that restrict clients or protect them.
+const PROTECTIONS: [&str; 8] = [
+    "dns.rrl.rate",
+    "queries.addresses",
+    "queries.keep",
+    "resolver.allow-local",
+    "resolver.domain-needed",
+    "resolver.no-ipv6",
+    "resolver.no-rebinding",
+    "resolver.validate",
+];
 
 /// The smallest change that can be left out by itself, with the option that it comes from.
 pub(super) type Piece = (OneChange, OptionId);
@@ -113,15 +125,23 @@ impl Imported {
     }
 
     fn fit_routes(&mut self, existing: &Existing) {
-        if !self.settings.routes.is_empty() {
-            self.note_setting(
-                "resolver.no-rebinding",
-                "rebinding protection does not apply to routed domains; remove routes to servers that you do not trust",
-            );
-            self.note_setting(
-                "resolver.validate",
-                "answers from routes to private addresses are not validated; remove routes to servers that you do not trust",
-            );
+        // Reverse names have no addresses to filter, and private-use domains no signatures.
+        let domains = self.settings.routes.values().filter_map(|it| Some((it.part.parse::<Name>().ok()?, it)));
+        let domains =
+            domains.filter(|(_, route)| network(&route.part).is_none() && !route.part.ends_with("-addr.arpa."));
+        for (domain, WantedRoute { upstreams, option, .. }) in domains {
+            let mut servers = upstreams.iter().filter_map(|it| it.parse::<UpstreamAddress>().ok());
+            let is_on = |key| self.settings.values.contains_key(key);
+            if is_on("resolver.no-rebinding") {
+                self.report.at(*option).lose(
+                    "rebinding protection does not apply to routed domains; remove routes to servers that you do not trust",
+                );
+            }
+            if is_on("resolver.validate") && !is_private_use(domain.as_wire()) && servers.any(|it| it.is_private()) {
+                self.report.at(*option).lose(
+                    "answers from routes to private addresses are not validated; remove routes to servers that you do not trust",
+                );
+            }
         }
         let routes = existing.list("resolver.routes");
         let known = BTreeMap::from_iter(
@@ -155,14 +175,14 @@ impl Imported {
         let replaced =
             Vec::from_iter(old.iter().filter(|it| new.iter().all(|(other, _)| !is_same_upstream(it, other))));
         let option = new.first().map(|(_, option)| *option).filter(|_| !replaced.is_empty());
-        let was_encrypted = !old.is_empty() && old.iter().all(|it| it.contains("://"));
+        let was_encrypted = !old.is_empty() && old.iter().all(|it| is_encrypted(it));
         let fallback = self.settings.lists.get("resolver.fallback").filter(|_| was_encrypted && option.is_none());
-        for (_, option) in fallback.into_iter().flatten().filter(|(it, _)| !it.contains("://")) {
+        for (_, option) in fallback.into_iter().flatten().filter(|(it, _)| !is_encrypted(it)) {
             self.report.at(*option).lose("queries go out in plaintext if the upstreams fail; check resolver.fallback");
         }
         let (option, new) = (option?, self.settings.lists.remove(UPSTREAMS)?);
         let new = Vec::from_iter(new.into_iter().map(|(upstream, _)| upstream));
-        let is_exposed = was_encrypted && new.iter().any(|it| !it.contains("://"));
+        let is_exposed = was_encrypted && new.iter().any(|it| !is_encrypted(it));
         let replaced = Vec::from_iter(replaced.into_iter().map(|it| without_secrets(it))).join(", ");
         self.report.at(option).lose_part(
             format!("the cluster's upstreams {replaced}"),
@@ -237,10 +257,14 @@ impl Imported {
                 // Other nodes need the value even if this one has it in its file, unless it is the default.
                 (Some(old), is_shared)
                     if old.trim_matches('"') == value && (is_shared || matches!(&*value, "off" | "nxdomain")) => {}
-                (Some(old), true) => self.report.at(option).note(format!(
-                    "the cluster keeps {key} = {old}; `grapevine settings set {key} {}` changes it",
-                    shell_word(&value)
-                )),
+                (Some(old), true) => {
+                    let reason = format!(
+                        "the cluster keeps {key} = {old}; `grapevine settings set {key} {}` changes it",
+                        shell_word(&value)
+                    );
+                    let report = self.report.at(option);
+                    if PROTECTIONS.contains(&key) { report.lose(reason) } else { report.note(reason) }
+                }
                 _ => pieces.push((
                     ChangeSetting { value: Some(vec![value]), accept_loss: true, ..ChangeSetting::of(key) },
                     option,
@@ -335,4 +359,8 @@ impl Imported {
 /// Whether two texts are the same upstream. One can lack the default port.
 fn is_same_upstream(one: &str, other: &str) -> bool {
     one == other || one.parse::<UpstreamAddress>().is_ok_and(|one| other.parse() == Ok(one))
+}
+
+fn is_encrypted(upstream: &str) -> bool {
+    upstream.parse().is_ok_and(|it: UpstreamAddress| it.is_encrypted())
 }

@@ -187,7 +187,7 @@ impl Imported {
             let [blocks, _] = RuleIndex::pair(rules);
             for name in self.names.keys() {
                 for rule in blocks.overlapping(&Pattern::Exact(name.clone())) {
-                    self.report.at(rule.option).note(format!(
+                    self.report.at(rule.option).lose(format!(
                         "the local name {name} comes before this rule; `grapevine local remove` removes it"
                     ));
                 }
@@ -208,7 +208,7 @@ impl Imported {
         for (name, pattern) in names.chain(closed) {
             let report = self.report.at(self.origins.get(name).copied().unwrap_or_default());
             if pairs.iter().any(|[_, allows]| !allows.overlapping(&pattern).is_empty()) {
-                report.note_part(
+                report.lose_part(
                     dotted(name),
                     "it becomes a block rule, which an allow rule overrides here; narrow that rule",
                 );
@@ -253,7 +253,7 @@ impl Imported {
             for rule in &rules {
                 let is_local = !rule.rank.allows() && rule.pattern.name().is_some_and(|name| local.contains(name));
                 if is_local {
-                    self.report.at(rule.option).note("a local name comes before this rule; see `grapevine local list`");
+                    self.report.at(rule.option).lose("a local name comes before this rule; see `grapevine local list`");
                 }
                 let subject =
                     self.place_rule(rule, &RuleIndex::rivals(&index, rule), *scope == Scope::All && !is_local);
@@ -286,7 +286,7 @@ impl Imported {
     /// Reports the rules for a MAC address that lose if the device is in a network. The import does not know that.
     fn note_possible_winners(&mut self, own: &[Rule], network: &RulePair<'_>) {
         for rule in own.iter().filter(|rule| RuleIndex::rivals(network, rule).iter().any(|it| it.rank > rule.rank)) {
-            self.report.at(rule.option).note("it comes before the rules for addresses; see `grapevine block`");
+            self.report.at(rule.option).lose("it comes before the rules for addresses; see `grapevine block`");
         }
     }
 
@@ -309,7 +309,7 @@ impl Imported {
         let beats_some = rivals.iter().any(|it| it.rank < rule.rank);
         self.report.at(rule.option);
         if rule.rank == Rank::ImportantBlock && beats_some && (yields || !is_domain(rule)) {
-            self.report.note("an allow rule that matches the same name wins here; narrow that rule");
+            self.report.lose("an allow rule that matches the same name wins here; narrow that rule");
         }
         let action = if rule.rank.allows() { REAL_ANSWER } else { BLOCKED };
         let is_free = |name: &Name| {

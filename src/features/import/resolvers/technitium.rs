@@ -25,7 +25,7 @@ const OTHERS: OptionTable = OptionTable {
          temporaryDisableBlockingTill blockListUpdateIntervalHours blockListNextUpdatedOn proxy* \
          concurrentForwarding forwarderRetries forwarderTimeout forwarderConcurrency forwarderProtocol enableLogging loggingType ignoreResolverLogs useLocalTime logFolder \
          enableInMemoryStats maxStatFileDays recursionNetworkACL recursionDeniedNetworks recursionAllowedNetworks",
-    losses: "proxy.type",
+    losses: "proxy.type enableDnsOver* qpmLimitErrors tsigKeys",
     reported: &[
         ("dnsServerLocalEndPoints", OWN_LISTENERS),
         ("proxy.type", "nodes query upstreams directly, without the proxy; use a DoT or DoH upstream for privacy"),
@@ -60,7 +60,7 @@ pub(super) fn read(text: &str) -> Result<Imported, ImportError> {
     }
     tree.finish(&OTHERS, &mut imported.report);
     imported.report.begin_key("zones, apps, allowed and blocked names");
-    imported.report.note(
+    imported.report.lose(
         "the settings do not have them; export zones and names in Technitium's console, and import these files too",
     );
     Ok(imported)
@@ -152,7 +152,7 @@ fn limits(tree: &mut OptionTree, imported: &mut Imported) {
     let [of_ipv6, of_ipv4] = ["qpmPrefixLimitsIPv6", "qpmPrefixLimitsIPv4"].map(|path| {
         let limits = tree.items(path, &mut imported.report);
         if limits.iter().any(|it| it["udpLimit"] == 0 && it["tcpLimit"].as_u64().is_some_and(|count| count > 0)) {
-            imported.report.note("queries over TCP have no rate limit here; the settings in dns.tcp limit connections");
+            imported.report.lose("queries over TCP have no rate limit here; the settings in dns.tcp limit connections");
         }
         limits.iter().filter_map(limit).filter(|it| it.1 > 0).max()
     });
@@ -172,7 +172,7 @@ fn blocking(tree: &mut OptionTree, imported: &mut Imported) {
         let title = url.split('?').next().unwrap_or(url).trim_end_matches('/').rsplit('/').next().unwrap_or_default();
         let is_allowlist = url.starts_with('!');
         imported.subscribe(title.trim_end_matches(".txt"), url.trim_start_matches('!'), is_allowlist, Vec::new());
-        imported.report.note(
+        imported.report.lose(
             "a plain name in a list does not cover its subdomains here; use the list's wildcard or Adblock edition",
         );
     }

@@ -128,7 +128,7 @@ fn anchor_file(statement: &Statement, modules: &Modules<'_>, includes: &mut Incl
     let is_root = |owner: &&str| owner.trim_matches('"') == ".";
     imported.enable("resolver.validate", Some(owners.is_empty() || owners.iter().any(is_root)));
     if !owners.iter().all(is_root) || owners.is_empty() && !path.contains("root") {
-        imported.report.note(ONLY_ROOT_ANCHOR);
+        imported.report.lose(ONLY_ROOT_ANCHOR);
     }
     true
 }
@@ -148,18 +148,18 @@ fn setting(statement: &Statement, modules: &Modules<'_>, imported: &mut Imported
         ("cache-max-ttl", Ok(seconds)) => imported.ttl_limit("resolver.max-ttl", Some(seconds)),
         ("ip-ratelimit", Ok(rate)) => imported.rate_limit(rate, 1, (32, 128)),
         ("cache-min-ttl" | "cache-max-ttl" | "ip-ratelimit", Err(_)) => {
-            imported.report.note("its value must be a number")
+            imported.report.lose("its value must be a number")
         }
         ("log-queries" | "log-replies", _) if value == "yes" => imported.query_log(LOG_FILE_AGE, true),
         ("module-config" | "dns64-prefix", _) => modules.dns64_prefix.iter().for_each(|prefix| imported.dns64(prefix)),
         ("dns64-synthall", _) => imported.add_to("resolver.dns64-exclude", (value == "yes").then_some("::/0")),
-        ("trust-anchor", _) if !is_public_root_key(value) => imported.report.note(ONLY_ROOT_ANCHOR),
+        ("trust-anchor", _) if !is_public_root_key(value) => imported.report.lose(ONLY_ROOT_ANCHOR),
         ("trust-anchor", _) => imported.enable("resolver.validate", Some(modules.validates)),
         ("domain-insecure", _) => {
             if modules.validates
                 && !value.parse().is_ok_and(|name: Name| imported.is_routed(&name) || is_private_use(name.as_wire()))
             {
-                imported.report.note(
+                imported.report.lose(
                     "only private-use domains and routes to private addresses are exempt from validation; add a route to \
                      resolver.routes, or use `grapevine nta add`",
                 );
@@ -203,7 +203,7 @@ fn forward(clause: &Clause, needs_tls: bool, imported: &mut Imported) -> bool {
         match (key.trim_start_matches("forward-").trim_start_matches("stub-"), &domain) {
             (_, None) => imported.report.lose("its clause has no valid name"),
             _ if is_root && clause.kind == "stub-zone" => {
-                imported.report.note("for a private root, set resolver.root-hints and the upstream `root`")
+                imported.report.lose("for a private root, set resolver.root-hints and the upstream `root`")
             }
             // Some blocklists have this form.
             ("addr", Some(domain)) if !is_root && matches!(value, "0.0.0.0" | "::") => {
@@ -278,7 +278,8 @@ fn other_clause(clause: &Clause, imported: &mut Imported) {
     for statement in &clause.statements {
         let report = imported.report.at(statement.id);
         match &advice {
-            Some(advice) => report.note(advice),
+            Some(advice) if clause.kind == "auth-zone" && clause.value("name") == Some(".") => report.note(advice),
+            Some(advice) => report.lose(advice),
             None => report.classify(&OTHERS, &statement.key, statement.value(0)),
         }
     }

@@ -189,7 +189,7 @@ fn an_import_serves_a_zone_only_to_the_clients_that_bind_answers() {
     let scene = Scene::new();
     let (primary, file) = (scene.serving_node("primary"), scene.path("named.conf"));
     fs::write(scene.path("db"), ZONE).expect("the directory is ours");
-    let zone = "zone example.test { type primary; file db; };";
+    let zone = "zone example.test { type primary; file db; allow-transfer { none; }; };";
     let in_view = format!("view lan {{ match-clients {{ 127.1/16; }}; allow-query {{ 127.1/16; }}; {zone} }};");
     let secondary = format!("secondary; primaries {{ 127.0.0.1 port {}; }};", primary.dns.port());
     let import = format!("zone import {}", text(&file));

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use super::clients::Client;
 use crate::features::import::resolvers::imported::{Imported, NO_DATA, address_data, wildcards_above};
-use crate::features::import::resolvers::report::OptionId;
+use crate::features::import::resolvers::report::{NO_ADDRESS_FILTER, OptionId};
 use crate::features::import::resolvers::rules::{Pattern, Rank, Scope};
 use crate::net::network;
 use crate::zone::Name;
@@ -54,7 +54,7 @@ fn add_hosts(hosts: &[(Name, IpAddr, OptionId)], imported: &mut Imported) {
             _ if address.is_unspecified() => imported.rule(Scope::All, Pattern::Exact(name.clone()), Rank::Block),
             Some(Scope::All) => report.note("another rule overrides it there; `grapevine local add` adds it"),
             Some(_) => {
-                report.note("it becomes a local name, which comes before the rules of single clients");
+                report.lose("it becomes a local name, which comes before the rules of single clients");
                 imported.answer(&name.to_string(), &address_data(*address));
             }
             None => imported.answer(&name.to_string(), &address_data(*address)),
@@ -134,10 +134,12 @@ pub(super) fn pattern(text: &str, is_whole_rule: bool, imported: &mut Imported) 
     let (start, rest) = anchors.into_iter().find_map(|(mark, start)| Some((start, text.strip_prefix(mark)?)))?;
     let body = rest.trim_end_matches(['^', '|']).to_ascii_lowercase();
     let end = if body.len() < rest.len() { "$" } else { "" };
-    if body.parse::<IpAddr>().is_ok()
-        || !body.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.*".contains(&byte))
-    {
-        imported.report.note("it is about an address, a URL or a page element; `grapevine block` takes domains");
+    if body.parse::<IpAddr>().is_ok() {
+        imported.report.lose(NO_ADDRESS_FILTER);
+        return None;
+    }
+    if !body.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.*".contains(&byte)) {
+        imported.report.note("it is about a URL or a page element; `grapevine block` takes domains");
         return None;
     }
     let is_plain = !body.contains('*') && !body.ends_with(['.', '-']) && !body.starts_with('-');
@@ -211,7 +213,7 @@ fn rewrite(text: &str, pattern: &Pattern, data: &str, is_for_all: bool, imported
         Pattern::Expression(..) if bare.starts_with("*.") => imported.answer(bare, data),
         Pattern::Expression(..) => {
             imported.domain_name(bare).into_iter().for_each(|name| imported.domain(&name, data, None));
-            imported.report.note("here it applies to the domain and its subdomains, not to other names with that text");
+            imported.report.lose("here it applies to the domain and its subdomains, not to other names with that text");
         }
     }
 }

@@ -19,7 +19,8 @@ pub(super) const OTHERS: OptionTable = OptionTable {
          dns.parental_* dns.blocked_services.* dns.protection_disabled_until dns.filters_update_interval \
          filtering.safe* filtering.parental_* filtering.blocked_services.* filtering.protection_disabled_until \
          filtering.filters_update_interval filtering.cache_time filtering.max_http_size",
-    losses: "dns.bogus_nxdomain dns.ipset dns.ipset_file filtering.parental_enabled filtering.safebrowsing_enabled",
+    losses: "dns.bogus_nxdomain dns.ipset dns.ipset_file filtering.parental_enabled filtering.safebrowsing_enabled \
+         dns.hostsfile_enabled dns.refuse_any tls.enabled",
     reported: &[
         ("dns.port=53 dns.bind_host dns.bind_hosts dns.serve_plain_dns=yes", OWN_LISTENERS),
         ("users auth_name", "passwords are not copied; create users with `grapevine user add`"),

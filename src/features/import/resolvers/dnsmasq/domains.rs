@@ -203,7 +203,7 @@ fn server(text: &str, imported: &mut Imported) -> Option<Action> {
     if !source.is_empty() {
         imported
             .report
-            .note("the routing table chooses the interface and source address; add a host route for this server");
+            .lose("the routing table chooses the interface and source address; add a host route for this server");
     }
     match address {
         "" | "0.0.0.0" => Some(Action::Local),

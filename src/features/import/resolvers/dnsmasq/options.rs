@@ -11,7 +11,8 @@ pub(super) const OTHERS: OptionTable = OptionTable {
          dnssec-no-timecheck dnssec-timestamp dnssec-limits enable-dbus enable-ubus strip-mac strip-subnet \
          no-0x20-encode do-0x20-encode max-tcp-connections dns-loop-detect dumpfile dumpmask conntrack help version \
          test",
-    losses: "auth-zone bogus-nxdomain ignore-address alias interface-name dynamic-host selfmx localmx synth-domain conf-script ipset nftset",
+    losses: "auth-zone bogus-nxdomain ignore-address alias interface-name dynamic-host selfmx localmx synth-domain \
+         conf-script ipset nftset connmark-allowlist* filter-A filter-rr filterwin2k",
     reported: &[
         ("port=53", OWN_LISTENERS),
         (

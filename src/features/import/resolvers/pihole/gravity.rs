@@ -61,7 +61,7 @@ impl Backup {
             let groups = number(row, "id").and_then(|id| assigned.get(&id)).cloned().unwrap_or_default();
             let is_nested = network.is_some_and(|inner| networks.iter().any(|it| *it != inner && it.contains(&inner)));
             if hardware.is_some() && has_addresses {
-                imported.report.note(
+                imported.report.lose(
                     "a MAC address selects the group before an address or network here, and after them there; \
                      see `grapevine device list`",
                 );

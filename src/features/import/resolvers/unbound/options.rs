@@ -25,7 +25,10 @@ pub(super) const OTHERS: OptionTable = OptionTable {
          secret-seed redis-* cachedb-* ipsecmod-* max-client-subnet-* min-client-subnet-* max-ecs-tree-size-* \
          client-subnet-opcode edns-client-string-opcode nat64-prefix stub-prime rpz-log* rpz-signal-nxdomain-ra \
          for-downstream",
-    losses: "interface-action access-control-view interface-view access-control-tag* local-zone-tag local-zone-override response-ip* python-script dynlib-file rpz* zonefile",
+    losses: "interface-action access-control-view interface-view access-control-tag* local-zone-tag \
+         local-zone-override response-ip* python-script dynlib-file rpz* zonefile interface-tag* tags name-v4 \
+         name-v6 harden-algo-downgrade qname-minimisation-strict outgoing-interface do-not-query-address \
+         tcp-connection-limit ratelimit* deny-any tls-service-key dnscrypt-enable ipsecmod-enabled",
     reported: &[
         ("harden-algo-downgrade qname-minimisation-strict", "nodes accept the answers that this option rejects"),
         ("port=53 interface ip-address", OWN_LISTENERS),
