@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::time::timeout;
+use tokio::time::{sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::addresses::{self, OwnAddresses};
@@ -22,8 +22,9 @@ use crate::features::devices::DevicesFeature;
 use crate::features::local::LocalFeature;
 use crate::features::{self, Features};
 use crate::gossip::{Driver, DriverOptions, Network};
-use crate::host::spawn_blocking;
+use crate::host::{source_refresh, spawn_blocking};
 use crate::node::{Event, PersistId};
+use crate::pace::next_poll;
 use crate::ports::{BackupRequest, HistoryRequest, IncomingInquiry, Published};
 use crate::readiness::ReadinessState;
 use crate::replica::WriteSet;
@@ -32,6 +33,8 @@ use crate::store::WriteResult;
 
 /// How long a new node without zone files waits for its cluster before it answers queries.
 const JOIN_TIME: Duration = Duration::from_secs(3);
+/// How soon outgoing traffic follows a change of the addresses or routes.
+const SOURCE_REFRESH: Duration = Duration::from_secs(2);
 
 /// A node whose tasks run. Its DNS servers do not yet.
 pub(super) struct Running {
@@ -143,6 +146,14 @@ fn start_node(loaded: LoadedNode, network: Network, config: &Config, parts: &mut
 
     tasks.spawn_named("the audit journal", audit::keep(audit, config.data.clone(), tasks.stop()));
     tasks.spawn(async move { driver.run().await.map(|()| "the gossip driver").map_err(Into::into) });
+    if let Some(refresh) = source_refresh() {
+        tasks.spawn_until_stop("the refresh of source addresses", async move {
+            loop {
+                sleep_until(next_poll(SOURCE_REFRESH)).await;
+                let _ = spawn_blocking(refresh).await;
+            }
+        });
+    }
     let to_node =
         ToNode { offer: ports.files, commands: ports.commands, versions: ports.versions, published: ports.published };
     tasks.spawn(files.run(to_node, tasks.stop()));

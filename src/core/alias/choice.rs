@@ -32,6 +32,14 @@ pub enum TargetLookup {
 pub(super) struct AnsweredAddresses(BTreeMap<IpAddr, Duration>);
 
 impl TargetLookup {
+    /// Whether the lookup has no result for an address family.
+    pub(super) fn has_failed(&self, is_ipv6: bool) -> bool {
+        match self {
+            TargetLookup::Addresses(found, _) => found[usize::from(is_ipv6)].is_none(),
+            other => *other == TargetLookup::Silent,
+        }
+    }
+
     /// The target's state after this lookup. `now_s` is in seconds since 1970.
     pub(super) fn target(&self, before: Option<AliasTarget>, now_s: u64) -> AliasTarget {
         match (self, before) {

@@ -1,6 +1,7 @@
 //! Turns the lookups of one alias's target into observations.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use super::choice::{AnsweredAddresses, TargetLookup};
@@ -10,6 +11,9 @@ use crate::zone::{Alias, Change, Zone};
 
 /// The minimum interval between two versions of a zone for one alias with a target outside the cluster.
 const CHANGE_EVERY: Duration = Duration::from_secs(60);
+/// How long a name keeps its former addresses while the lookups of a new target fail. It leaves time to correct a mistake, but
+/// the former target may soon be released, and serve another customer.
+pub const FORMER_ADDRESS_TIME: Duration = Duration::from_secs(3600);
 
 /// The state that the member keeps which resolves an alias.
 #[derive(Clone, Debug, Default)]
@@ -24,37 +28,48 @@ pub struct AliasFollower {
 /// The consequence of a lookup.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum AliasStep {
-    /// The current observation is right.
+    /// The current observations are right.
     Keep,
-    /// It has just changed, and may change again after this time.
+    /// They have just changed, and may change again after this time.
     Wait(Duration),
-    /// This one replaces all current ones.
-    Replace(AliasObservation),
+    /// These replace all current ones.
+    Replace(Vec<Observation>),
 }
 
 impl AliasFollower {
-    /// Decides about a lookup. `current` has the alias's observations, several after a network partition.
-    pub fn step(&mut self, alias: &Alias, current: &[AliasObservation], look: &TargetLookup, now: Now) -> AliasStep {
-        let of_target = || current.iter().filter(|it| it.target == alias.target);
-        let (before, now_s) = (of_target().map(|it| it.state).min(), now.wall_ms / 1000);
-        let state = look.target(before, now_s);
+    /// Decides about a lookup. `current` is the result of [`Zone::about_alias`].
+    pub fn step(&mut self, alias: &Alias, current: &[Observation], look: &TargetLookup, now: Now) -> AliasStep {
+        let lookups = current.iter().filter_map(|it| if let Observation::Alias(it) = it { Some(it) } else { None });
+        let (own, others): (Vec<_>, Vec<_>) = lookups.partition(|it| it.target == alias.target);
+        let (before, now_s) = (own.iter().map(|it| it.state).min(), now.wall_ms / 1000);
+        let (state, has_several) = (look.target(before, now_s), own.len() + others.len() > 1);
+        let (of_own, of_others) = (addresses_of(&own), addresses_of(&others));
+        let mut former = match before {
+            None => of_others,
+            Some(AliasTarget::Silent(_)) => &of_own & &of_others,
+            Some(_) => BTreeSet::new(),
+        };
         // A successful lookup settles concurrent observations, so their addresses do not accumulate.
-        let is_settling = current.len() > 1 && state == AliasTarget::Answers;
-        let served: BTreeSet<_> = of_target().filter(|_| !is_settling).flat_map(|it| &it.addresses).copied().collect();
-        let mut addresses = self.answered.wanted(&served, look, now.mono);
-        // Secondaries cannot report a failed lookup, so the addresses of a former target stay until there is a result.
-        if before.is_none() && *look == TargetLookup::Silent {
-            addresses.extend(current.iter().flat_map(|it| &it.addresses));
-        }
-        let wanted = AliasObservation { target: alias.target.clone(), state, addresses };
+        let served = if has_several && state == AliasTarget::Answers { BTreeSet::new() } else { &of_own - &former };
+        // Secondaries cannot report a failed lookup, so the former addresses stay for a while.
+        let is_recent =
+            matches!(state, AliasTarget::Silent(since_s) if now_s < since_s + FORMER_ADDRESS_TIME.as_secs());
+        former.retain(|address| is_recent && look.has_failed(address.is_ipv6()));
+        let addresses = &self.answered.wanted(&served, look, now.mono) | &former;
+
+        let unknown = Observation::UnknownIpv6(alias.target.clone());
+        let was_unknown = current.contains(&unknown);
+        let is_unknown = look.has_failed(true) && (was_unknown || served.is_empty());
+        let mut wanted = vec![Observation::Alias(AliasObservation { target: alias.target.clone(), state, addresses })];
+        wanted.extend((!former.is_empty()).then(|| Observation::Alias(AliasObservation::former(former))));
+        wanted.extend(is_unknown.then_some(unknown));
+        wanted.sort_by_cached_key(Observation::to_mark);
         self.is_outside = !matches!(look, TargetLookup::Own(_) | TargetLookup::Circular);
-        if current == std::slice::from_ref(&wanted) {
+        if current == wanted {
             return AliasStep::Keep;
         }
-        // The addresses may be those of a former target, or the target is gone.
-        let is_urgent = wanted.addresses != served
-            && (matches!(before, Some(AliasTarget::Silent(_))) || *look == TargetLookup::Missing);
-        let may_wait = current.len() == 1 && !served.is_empty() && self.is_outside && !is_urgent;
+        let is_urgent = has_several || served.is_empty() || is_unknown != was_unknown || *look == TargetLookup::Missing;
+        let may_wait = self.is_outside && !is_urgent;
         match self.changed.map(|changed| (changed + CHANGE_EVERY).saturating_sub(now.mono)) {
             Some(early) if may_wait && !early.is_zero() => AliasStep::Wait(early),
             _ => AliasStep::Replace(wanted),
@@ -67,10 +82,14 @@ impl AliasFollower {
     }
 }
 
+fn addresses_of(lookups: &[&AliasObservation]) -> BTreeSet<IpAddr> {
+    lookups.iter().flat_map(|it| &it.addresses).copied().collect()
+}
+
 /// The changes that remove the observations of aliases that no longer exist.
 pub fn stale_alias_observations(zone: &Zone) -> Vec<Change> {
     let without_alias =
         zone.observed_names().filter(|owner| zone.get(owner.as_wire()).and_then(|it| it.alias()).is_none());
-    let stale = without_alias.map(|owner| (owner, zone.alias_observations(owner))).filter(|(_, all)| !all.is_empty());
-    stale.map(|(owner, all)| replace_observations(owner, all.into_iter().map(Observation::Alias), [])).collect()
+    let stale = without_alias.map(|owner| (owner, zone.about_alias(owner))).filter(|(_, all)| !all.is_empty());
+    stale.map(|(owner, all)| replace_observations(owner, all, [])).collect()
 }

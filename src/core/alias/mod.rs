@@ -5,5 +5,5 @@ mod follower;
 mod target;
 
 pub use choice::TargetLookup;
-pub use follower::{AliasFollower, AliasStep, stale_alias_observations};
+pub use follower::{AliasFollower, AliasStep, FORMER_ADDRESS_TIME, stale_alias_observations};
 pub use target::{AliasEnd, alias_end, is_of_other_view};

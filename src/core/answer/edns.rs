@@ -69,7 +69,7 @@ pub(super) enum ExtendedError {
     SignatureExpired = 7,
     /// The zone has expired (§4.25).
     InvalidData = 24,
-    /// The node lacks its cluster's zones, or the keys of a signed zone.
+    /// The node lacks its cluster's zones, the keys of a signed zone, or the addresses of an alias.
     NotReady = 14,
 }
 

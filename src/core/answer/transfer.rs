@@ -84,16 +84,12 @@ fn zone_for<'z>(
 ) -> Result<&'z Arc<Zone>, (OptRcode, ExtendedError)> {
     let name = super::name_buf::NameBuf::new(query.question.name, None);
     let zone = zones.find(name.lower()).filter(|zone| zone.origin().as_wire() == name.lower());
-    // On a stream, `may_transfer` has the result of the rules already, and that of the limit on transfers.
-    let rules = context.transfer_acl.filter(|_| context.transport == Transport::Udp);
-    let by_rules = zone.zip(rules).map(|(zone, rules)| rules.may_transfer(context.client, zone.origin()));
-    // A client of the default networks has `may_transfer`, although these do not count for a private zone.
-    let is_private = zone.is_some_and(|zone| zones.state().private().contains(zone.origin()));
-    let is_refused = by_rules == Some(false) && is_private && context.key.is_none();
+    // On a stream and with a key, `may_transfer` is about this zone already, and includes the limit on transfers.
+    let acl = context.transfer_acl.filter(|_| context.transport == Transport::Udp && context.key.is_none());
+    let is_allowed =
+        zone.zip(acl).map_or(context.may_transfer, |(zone, acl)| acl.may_transfer(context.client, zone.origin()));
     match zone {
-        _ if is_refused || !context.may_transfer && by_rules != Some(true) => {
-            Err((OptRcode::REFUSED, ExtendedError::Prohibited))
-        }
+        _ if !is_allowed => Err((OptRcode::REFUSED, ExtendedError::Prohibited)),
         None => Err((OptRcode::NOTAUTH, ExtendedError::NotAuthoritative)),
         Some(zone) if zones.state().is_unavailable(zone) => {
             Err((OptRcode::SERVFAIL, ExtendedError::of_unavailable(zones.state(), zone.origin())))

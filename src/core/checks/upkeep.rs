@@ -128,7 +128,9 @@ fn change_at(zone: &Zone, owner: &Name, dead: Option<&BTreeSet<Name>>) -> Option
     let probe = addresses.as_ref().and_then(|it| Some(it.check.as_ref()?.probe.as_ref()?.fingerprint()));
     let (probed, mut missing) = (addresses.map(|it| it.all()).unwrap_or_default(), dead.cloned().unwrap_or_default());
     let is_stale = |observation: &Observation| match observation {
-        Observation::Alias(_) | Observation::HasViews => false,
+        Observation::Alias(_) | Observation::UnknownIpv6(_) | Observation::HasViews | Observation::ComputedDigest => {
+            false
+        }
         Observation::Verdict(it) => Some(it.probe) != probe || !probed.contains(&it.address),
         Observation::DeadTarget(target) => !missing.remove(target),
     };

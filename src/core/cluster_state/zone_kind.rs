@@ -246,7 +246,7 @@ impl ClusterSnapshot {
         self.iter().filter(move |zone| self.state().has_kind(zone, &is_wanted))
     }
 
-    /// The zones with aliases, checks or observations, as far as they can record observations.
+    /// The zones with aliases, checks, digests or observations, as far as they can record observations.
     pub fn observable(&self, has: fn(&Zone) -> bool) -> impl Iterator<Item = &Arc<Zone>> {
         let zones = self.iter().take_while(|_| self.zones().may_observe());
         zones.filter(move |zone| has(zone) && self.state().allows(zone, ZoneOperation::Observe))

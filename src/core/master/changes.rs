@@ -53,8 +53,7 @@ impl ZoneFile {
         let serial = soa.serial.into();
         zone.set_soa(soa, serial);
         zone.set_version([0; 8]);
-        // Any change can outdate a ZONEMD record.
-        if zone.apex().get(RecordType::ZONEMD).is_some() || !is_still_sound(before, &zone, &owners) {
+        if !is_still_sound(before, &zone, &owners) {
             return None;
         }
         new.parser.sources[0].text = text;

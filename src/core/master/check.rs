@@ -110,6 +110,8 @@ pub(super) fn is_still_sound(before: &Zone, zone: &Zone, owners: &[Name]) -> boo
             checks.types_of(node, true);
             checks.below_dname(node);
         }
+        // Any change can outdate a ZONEMD record.
+        zone.apex().get(RecordType::ZONEMD).into_iter().for_each(|digests| checks.zone_digest(zone.apex(), digests));
         checks.found
     } else {
         Checks::new(zone).all(true)
@@ -264,6 +266,10 @@ impl Checks<'_> {
         let message = match node.alias() {
             Some(alias) if alias.target == owner => "the alias leads to itself, so it has no address".to_owned(),
             Some(alias) if count > 1 => format!("there are {count} aliases, and only {} counts", alias.target),
+            Some(_) if self.zone.is_signed() && node.addresses().is_empty() => format!(
+                "address queries for {owner} fail, because an alias is not resolved in a pre-signed zone; add its \
+                 addresses before signing"
+            ),
             _ => return,
         };
         self.warn(owner, rtype, None, message);

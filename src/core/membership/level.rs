@@ -8,3 +8,6 @@ pub const LEVEL: u8 = 9;
 /// The lowest level that this release supports, which is the highest of the previous one. A cluster starts with it, and so does a
 /// store that has no level or a lower one.
 pub const LOWEST_LEVEL: u8 = 8;
+
+/// The level from which ZONEMD digests are computed. Below it, members would serve different ones under one serial.
+pub const DIGEST_LEVEL: u8 = 9;

@@ -19,7 +19,7 @@ use super::{
     Applied, Command, Effect, Event, InboundId, NodeConfig, PersistId, RequestId, Severity, SharedMembership, Ticket,
 };
 use crate::clock::Now;
-use crate::membership::{Identity, LEVEL, MemberEventKind, Output};
+use crate::membership::{DIGEST_LEVEL, Identity, LEVEL, MemberEventKind, Output};
 use crate::readiness::{Readiness, ReadinessState};
 use crate::replica::{Changed, Replica, StoredState, Write};
 use crate::report::WriteFailure;
@@ -246,6 +246,7 @@ impl Node {
             } else if let Some((changed, from)) = self.state.changes.pop_front() {
                 self.on_changed(changed, from);
             } else if !self.sync.is_synced() || !self.end_bootstrap() {
+                self.state.replica.computes_digests = self.state.level() >= DIGEST_LEVEL;
                 return;
             }
         }

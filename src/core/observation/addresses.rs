@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use super::{AliasObservation, AliasTarget};
-use crate::zone::{Alias, Check, NameEntry, RecordType, Zone};
+use crate::zone::{Alias, Check, Name, NameEntry, RecordType, Zone};
 
 /// The TTL of an alias's addresses in seconds, unless the ALIAS record has a lower one.
 const ALIAS_TTL: u32 = 60;
@@ -31,6 +31,13 @@ impl Alias {
     }
 }
 
+impl AliasObservation {
+    /// The addresses that a name had before its alias was edited. No alias has the root as its target.
+    pub(crate) fn former(addresses: BTreeSet<IpAddr>) -> AliasObservation {
+        AliasObservation { target: Name::root(), state: AliasTarget::Answers, addresses }
+    }
+}
+
 impl Zone {
     /// The observation that applies to an alias. Of concurrent ones, the successful lookups count. One of a former target applies
     /// until the new target is resolved, so that the name is never without addresses in between.
@@ -40,6 +47,11 @@ impl Zone {
         let best = all.iter().map(rank).min()?;
         all.retain(|it| rank(it) == best);
         all.into_iter().reduce(|one, other| AliasObservation { addresses: &one.addresses | &other.addresses, ..one })
+    }
+
+    /// Whether an alias has the addresses from before its last edit, because its target is not resolved yet.
+    pub fn has_former_addresses(&self, alias: &Alias) -> bool {
+        self.alias_observations(&alias.owner).iter().any(|it| it.target != alias.target)
     }
 
     /// Whether the addresses of an alias's present target are known, even if it has none.

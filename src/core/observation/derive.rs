@@ -14,10 +14,9 @@ const NEGATIVE_TTL_WITH_VIEWS: u32 = 60;
 pub struct DerivedZones(HashMap<Name, Arc<Zone>>);
 
 impl DerivedZones {
-    /// The zones as clients get them, before signing. A secondary zone keeps the digest of its primary.
-    pub fn of(&mut self, written: &Arc<ZoneSet>, is_secondary: impl Fn(&Name) -> bool) -> Arc<ZoneSet> {
-        let is_unchanged = |zone: &Zone| !zone.has_checks() && !zone.has_observations() && is_secondary(zone.origin());
-        let derived = written.iter().filter(|zone| needs_derivation(zone) && !is_unchanged(zone));
+    /// The zones as clients get them, before signing.
+    pub fn of(&mut self, written: &Arc<ZoneSet>) -> Arc<ZoneSet> {
+        let derived = written.iter().filter(|zone| needs_derivation(zone));
         self.0 = derived.map(|zone| (zone.origin().clone(), derive(zone, self.0.get(zone.origin())))).collect();
         if self.0.is_empty() {
             return Arc::clone(written);
@@ -30,7 +29,7 @@ impl DerivedZones {
 
 /// A zone that was signed elsewhere must be served as it is.
 fn needs_derivation(zone: &Zone) -> bool {
-    (zone.has_checks() || zone.has_observations() || zone.has_digest()) && !zone.is_signed()
+    (zone.has_checks() || zone.has_observations()) && !zone.is_signed()
 }
 
 /// The zone that clients get. `other` is any derived version of the same zone; it saves work, and does not affect the result.
@@ -56,10 +55,22 @@ pub fn derive(written: &Arc<Zone>, other: Option<&Arc<Zone>>) -> Arc<Zone> {
     derived.set_apex(soa, written.serial(), &rrsets_at(written, origin), marks);
     names.remove(origin);
     names.iter().for_each(|owner| derived.set(owner, rrsets_at(written, owner)));
-    derived.update_digests();
+    // An overlay is only a part of the zone of its view.
+    if written.has_computed_digest() && !written.is_overlay() {
+        derived.update_digests();
+    }
     derived.set_version(written.version());
     derived.set_derived_from(Arc::clone(written));
     Arc::new(derived)
+}
+
+/// Whether the written ZONEMD records differ from those that would be computed. It takes time in proportion to the zone.
+pub fn has_wrong_digest(written: &Arc<Zone>) -> bool {
+    let mut derived = Arc::unwrap_or_clone(derive(written, None));
+    derived.update_digests();
+    let [written, derived] = [&**written, &derived]
+        .map(|zone| BTreeSet::from_iter(zone.apex().get(RecordType::ZONEMD).into_iter().flat_map(Rrset::rdatas)));
+    written != derived
 }
 
 /// The RRsets that clients get at a name.

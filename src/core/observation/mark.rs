@@ -1,6 +1,7 @@
 //! The kinds of observations, and their encoding as marks.
 //!
-//! Members must derive the same zone from the same marks. So a new variant of any type here needs a new protocol version.
+//! Members must derive the same zone from the same marks. The previous release ignores a mark with a new variant of
+//! any type here, so one that changes the derived zone waits for the cluster level.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -8,7 +9,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use crate::codec;
-use crate::zone::{Change, Name, OBSERVATION_PREFIX, ObservationChange, Rdata, Zone};
+use crate::zone::{Alias, Change, Name, OBSERVATION_PREFIX, ObservationChange, Rdata, Zone};
 
 /// A fact about one name that the cluster has found out.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -21,6 +22,10 @@ pub enum Observation {
     DeadTarget(Name),
     /// At the apex of a signed zone: views change the zone, so its negative TTL is limited.
     HasViews,
+    /// At the apex: the ZONEMD records of this version are computed, and not served as written.
+    ComputedDigest,
+    /// No lookup of this target of the name's ALIAS record has had a result for IPv6.
+    UnknownIpv6(Name),
 }
 
 /// The result of resolving an alias's target.
@@ -116,8 +121,15 @@ impl ProbeFailure {
 const ALIAS: u32 = 0;
 const VERDICT: u32 = 1;
 const DEAD_TARGET: u32 = 2;
+const COMPUTED_DIGEST: u32 = 4;
+const UNKNOWN_IPV6: u32 = 5;
 
 impl Observation {
+    /// Whether the observation results from the lookups of an alias's target.
+    pub fn is_about_alias(&self) -> bool {
+        matches!(self, Observation::Alias(_) | Observation::UnknownIpv6(_))
+    }
+
     /// Its mark.
     pub fn to_mark(&self) -> Rdata {
         Rdata::new(mark_of(self))
@@ -155,7 +167,23 @@ impl Zone {
         self.observations(self.origin()).any(|it| it == Observation::HasViews)
     }
 
-    /// The observations of a name's alias. There are several after a network partition.
+    /// Whether the apex has the observation [`Observation::ComputedDigest`].
+    pub fn has_computed_digest(&self) -> bool {
+        self.observations_from(self.origin(), &COMPUTED_DIGEST).next().is_some()
+    }
+
+    /// All observations that are [about a name's alias](Observation::is_about_alias), in the order of their marks.
+    pub fn about_alias(&self, owner: &Name) -> Vec<Observation> {
+        self.observations_from(owner, &ALIAS).chain(self.observations_from(owner, &UNKNOWN_IPV6)).collect()
+    }
+
+    /// Whether the IPv6 addresses of an alias are unknown, and no former ones stand in for them.
+    pub fn has_unknown_ipv6(&self, alias: &Alias) -> bool {
+        self.observations_from(&alias.owner, &(UNKNOWN_IPV6, &alias.target)).next().is_some()
+            && !self.has_former_addresses(alias)
+    }
+
+    /// The lookups of a name's alias. There are several after a network partition, and while it has its former addresses.
     pub fn alias_observations(&self, owner: &Name) -> Vec<AliasObservation> {
         let alias = |observation| if let Observation::Alias(alias) = observation { Some(alias) } else { None };
         self.observations_from(owner, &ALIAS).filter_map(alias).collect()

@@ -19,7 +19,7 @@ mod own_name;
 
 pub use addresses::NameAddresses;
 pub(crate) use derive::without_targets;
-pub use derive::{DerivedZones, derive};
+pub use derive::{DerivedZones, derive, has_wrong_digest};
 pub use mark::{AliasObservation, AliasTarget, Observation, ProbeFailure, Verdict, replace_observations};
 pub use own_name::{MAX_HOPS, OwnName, checked_end, next_name};
 

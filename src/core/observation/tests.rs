@@ -117,6 +117,15 @@ fn mx_and_srv_records_lose_dead_targets_but_not_the_last_one() {
     assert_eq!(served(lines, &[dead("a"), dead("b")]), "10 A 20 b 0 0 1 a");
 }
 
+#[test]
+fn only_a_marked_version_has_a_computed_digest() {
+    let lines = format!("@ ZONEMD 1 1 1 {}", "00".repeat(48));
+    let (plain, marked) = (written(&lines, &[]), written(&lines, &[("@", Observation::ComputedDigest)]));
+    assert!(Arc::ptr_eq(&derive(&plain, None), &plain) && has_wrong_digest(&plain));
+    let computed = Arc::new(Zone::from_content(&derive(&marked, None).to_content()));
+    assert!(computed.has_digest() && !has_wrong_digest(&computed));
+}
+
 proptest! {
     #[test]
     fn any_other_derived_version_leads_to_the_same_zone(
@@ -151,6 +160,8 @@ fn the_golden_observations() {
             verdict(1, "https:8443/healthz status=200 host=a.example verify=full", Some(ProbeFailure::Status(503))),
         ),
         ("a dead target", Observation::DeadTarget(name("mail"))),
+        ("a computed digest", Observation::ComputedDigest),
+        ("unknown IPv6 addresses", Observation::UnknownIpv6(name("lb"))),
     ] {
         golden.bytes(label, observation.to_mark().as_wire());
         assert_eq!(Observation::from_mark(&observation.to_mark()), Some(observation));

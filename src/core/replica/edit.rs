@@ -9,7 +9,7 @@ use super::rrset_edit::RrsetEdit;
 use super::state::ZoneState;
 use super::statements::{MAX_STATEMENTS, Stating};
 use super::{Batch, Dot, EditOrigin, EditSource, Hlc, SoaChange};
-use crate::observation::{AliasObservation, AliasTarget, Observation};
+use crate::observation::{AliasObservation, Observation};
 use crate::zone::{
     AnswerSize, Change, Name, Prerequisite, RecordKey, RecordType, Rrset, Soa, receivable, serial_gt, served_serial,
 };
@@ -240,9 +240,7 @@ impl ZoneState {
     fn former_addresses(&self, key: &RecordKey) -> Option<RecordKey> {
         let entry = (key.rtype == RecordType::ALIAS).then(|| self.served().get(key.owner.as_wire()))??;
         let addresses = Some(entry.addresses()).filter(|it| !it.is_empty() && entry.alias().is_none())?;
-        // No alias has the root as its target, so the addresses count as those of a former one.
-        let observation = AliasObservation { target: Name::root(), state: AliasTarget::Answers, addresses };
-        let rdata = Observation::Alias(observation).to_mark();
+        let rdata = Observation::Alias(AliasObservation::former(addresses)).to_mark();
         Some(RecordKey { owner: key.owner.clone(), rtype: RecordType::RESERVED, rdata })
     }
 

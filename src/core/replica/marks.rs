@@ -134,7 +134,7 @@ impl ZoneState {
             |mark: &Rdata| RecordKey { owner: change.owner.clone(), rtype: RecordType::RESERVED, rdata: mark.clone() };
         let is_valid = |mark: &&Rdata| is_observation_mark(RecordType::RESERVED, mark);
         // The alias can have returned since the cleanup job has looked.
-        let is_alias = |mark: &Rdata| matches!(Observation::from_mark(mark), Some(Observation::Alias(_)));
+        let is_alias = |mark: &Rdata| Observation::from_mark(mark).is_some_and(|it| it.is_about_alias());
         if change.add.is_empty()
             && change.remove.iter().any(is_alias)
             && self.served().get(change.owner.as_wire()).is_some_and(|entry| entry.alias().is_some())
@@ -147,6 +147,19 @@ impl ZoneState {
             batch.removes.extend((!dots.is_empty()).then_some((key, dots)));
         }
         batch.adds.extend(change.add.iter().filter(is_valid).map(key));
+    }
+
+    /// Turns on the computation of a zone's digest in the first batch that would leave it wrong.
+    pub(super) fn start_digest(&self, batch: &mut Batch) {
+        let is_digest = |key: &RecordKey| key.rtype == RecordType::ZONEMD && key.owner == self.zone;
+        let rdata = Observation::ComputedDigest.to_mark();
+        let mark = RecordKey { owner: self.zone.clone(), rtype: RecordType::RESERVED, rdata };
+        if !self.served().has_computed_digest()
+            && (self.served().has_digest() || batch.adds.iter().any(is_digest))
+            && !batch.adds.contains(&mark)
+        {
+            batch.adds.push(mark);
+        }
     }
 
     /// The mark that removing a record leaves; `None` if the record was never declared or is marked already. The

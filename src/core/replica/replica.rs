@@ -69,6 +69,8 @@ pub struct Replica {
     pub(super) now_ms: u64,
     /// The most bytes of records that one entry of the history keeps.
     pub(super) history_bytes: usize,
+    /// Whether the cluster level lets edits turn on the computation of ZONEMD digests.
+    pub(crate) computes_digests: bool,
 }
 
 /// The version of a zone, for comparing nodes.
@@ -214,6 +216,7 @@ impl Replica {
             last_listing: None,
             now_ms: 0,
             history_bytes: DEFAULT_ENTRY_BYTES,
+            computes_digests: false,
         };
         replica.unrecorded = replica.replaced_unrecorded();
         replica.leftover = replica.reread_catalog();

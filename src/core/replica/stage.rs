@@ -268,7 +268,7 @@ impl Replica {
             let is_declaring =
                 matches!(request.mode, EditMode::Declaring | EditMode::OnTerms(EditTerms { is_declaring: true, .. }));
             let time = if is_declaring { hlc.next_declaring(wall_ms) } else { hlc.next(wall_ms) };
-            let observed = made.iter().all(|batch: &Arc<Batch>| batch.source.kind.is_derived()).then_some(made.len());
+            let observed = made.iter().all(|batch: &Batch| batch.source.kind.is_derived()).then_some(made.len());
             let terms = observed.and_then(|observed| terms_as_seen(zone, request.mode, observed as u32));
             let mode = terms.as_ref().map_or(request.mode, EditMode::OnTerms);
             let request = &EditRequest { mode, ..request.clone() };
@@ -283,7 +283,7 @@ impl Replica {
                 batch.mark_disinherited(base, zone.snapshot());
             }
             (hlc, dot.seq) = (time, dot.seq + 1);
-            made.push(Arc::new(batch));
+            made.push(batch);
         }
         drop(scratch);
         self.hlc = hlc;
@@ -291,9 +291,13 @@ impl Replica {
     }
 
     /// Gives batches their positions in the journal. `None` if there are none, or if the incarnation is not here.
-    fn stage_batches(&mut self, incarnation: IncarnationId, made: Vec<Arc<Batch>>) -> Option<Staged> {
+    fn stage_batches(&mut self, incarnation: IncarnationId, mut made: Vec<Batch>) -> Option<Staged> {
+        let computes_digests = self.computes_digests;
         let zone = self.get_mut(incarnation)?;
-        let batches: Vec<_> = made.into_iter().map(|batch| (zone.take_position(), batch)).collect();
+        if computes_digests {
+            made.iter_mut().for_each(|batch| zone.state().start_digest(batch));
+        }
+        let batches: Vec<_> = made.into_iter().map(|batch| (zone.take_position(), Arc::new(batch))).collect();
         self.staged.insert(incarnation, batches.first()?.0);
         let writes = batches.iter().cloned().map(|(position, batch)| Write::Journal { position, batch }).collect();
         Some(Staged { writes, batches, created: Vec::new() })
@@ -302,7 +306,7 @@ impl Replica {
     /// Stages a batch from [`Replica::declare`].
     pub fn stage_declared(&mut self, batch: Batch) -> Staged {
         self.hlc = self.hlc.max(batch.hlc);
-        self.stage_batches(batch.incarnation, vec![Arc::new(batch)]).unwrap_or_default()
+        self.stage_batches(batch.incarnation, vec![batch]).unwrap_or_default()
     }
 
     /// Applies staged edits that are stored.

@@ -11,10 +11,10 @@ use crate::zone::{
     type_bitmap,
 };
 
-/// The unsigned zone that a view would have with this overlay.
+/// The unsigned zone that a view would have with this overlay, except for its digest.
 pub fn preview(base: Option<&Arc<Zone>>, overlay: &Arc<Zone>) -> Arc<Zone> {
     let soa = base.filter(|_| overlay.inherits_soa()).unwrap_or(overlay).soa().clone();
-    Composition::new(base, overlay, (soa, overlay.serial()), None).zone
+    Composition::new(base, overlay, (soa, overlay.serial()), false, None).zone
 }
 
 /// The unsigned zone of one view, with the derived zones that it is made of. It shares its memory with the base.
@@ -33,6 +33,7 @@ impl Composition {
         base: Option<&Arc<Zone>>,
         overlay: &Arc<Zone>,
         (soa, serial): (Soa, u64),
+        computes_digest: bool,
         earlier: Option<&Composition>,
     ) -> Composition {
         let (origin, view) = (overlay.origin().without_view(), overlay.origin().view());
@@ -55,7 +56,9 @@ impl Composition {
             zone.set(name, rrsets);
         }
         zone.set_soa(soa, serial);
-        zone.update_digests();
+        if computes_digest {
+            zone.update_digests();
+        }
         zone.set_derived_from(Arc::clone(overlay.derived_from().unwrap_or(overlay)));
         Composition { base: base.cloned(), overlay: Arc::clone(overlay), zone: Arc::new(zone), copied }
     }

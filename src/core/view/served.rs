@@ -84,7 +84,11 @@ impl ViewZones {
             let signed_base = signer.version(&origin);
             let base = signed_base.as_ref().map(SignedVersion::plain).or(derived.get(&origin));
             let serial = sum_of_serials(&catalog.deleted, overlay.origin(), [base, derived.get(overlay.origin())]);
-            let zone = ViewZone::new((base, signed_base.as_ref()), overlay, serial, earlier.remove(overlay.origin()));
+            // A secondary zone has no observations.
+            let computes_digest = base.into_iter().chain([overlay]).any(|it| it.has_computed_digest())
+                || catalog.secondary.contains(&origin);
+            let earlier = earlier.remove(overlay.origin());
+            let zone = ViewZone::new((base, signed_base.as_ref()), overlay, serial, computes_digest, earlier);
             // A base can return with its keys, but the validators in the view trust those of the overlay.
             let own = signer.signed_view(overlay, &zone.composition.zone);
             let inherited = zone.signed.as_ref().map_or(&zone.composition.zone, SignedVersion::zone);
@@ -100,6 +104,7 @@ impl ViewZone {
         (base, signed_base): (Option<&Arc<Zone>>, Option<&SignedVersion>),
         overlay: &Arc<Zone>,
         serial: u64,
+        computes_digest: bool,
         earlier: Option<ViewZone>,
     ) -> ViewZone {
         let is_current = |it: &ViewZone| {
@@ -119,7 +124,8 @@ impl ViewZone {
             Some(soa) if signed_base.is_some() => Soa { ttl: soa.ttl, minimum: soa.minimum, ..overlay.soa().clone() },
             _ => overlay.soa().clone(),
         };
-        let composition = Composition::new(base, overlay, (soa, serial), earlier.as_ref().map(|it| &it.composition));
+        let composition =
+            Composition::new(base, overlay, (soa, serial), computes_digest, earlier.as_ref().map(|it| &it.composition));
         let earlier = earlier.and_then(|it| it.signed).filter(|_| !composition.is_fresh());
         ViewZone { signed: signed_base.map(|base| base.variant(&composition.zone, earlier.as_ref())), composition }
     }

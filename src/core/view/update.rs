@@ -142,8 +142,7 @@ impl<'z> NameUpdate<'z> {
     fn detach(&mut self, rtype: RecordType) {
         if ADDRESS_FAMILY.contains(&rtype) && !std::mem::replace(&mut self.has_addresses, true) {
             let all = self.base_zone.observation_marks(&self.base.name()).iter().filter_map(Observation::from_mark);
-            self.observations =
-                all.filter(|it| matches!(it, Observation::Alias(_) | Observation::Verdict(_))).collect();
+            self.observations = all.filter(|it| it.is_about_alias() || matches!(it, Observation::Verdict(_))).collect();
             if let Some(check) = self.base.get(RecordType::CHECK).filter(|_| self.own_check.is_none()) {
                 self.changes.extend(check.records(&self.owner).map(Change::Add));
                 self.own_check = Some(content(check));

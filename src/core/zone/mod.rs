@@ -16,6 +16,7 @@
 mod alias;
 mod answer_size;
 mod builder;
+mod canonical_form;
 mod canonical_order;
 mod case;
 mod catalog_name;

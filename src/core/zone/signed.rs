@@ -1,8 +1,8 @@
 //! Zones that were signed elsewhere (RFC 4034, RFC 5155). A signature over the SOA identifies them. It fits exactly one
 //! serial and content.
 
-use super::rdata::signed_form;
-use super::{Change, Class, RecordType, Rrset, Zone};
+use super::canonical_form::append_canonical;
+use super::{Change, RecordType, Rrset, Zone};
 
 /// The position of the signature's inception in an RRSIG's rdata (RFC 4034 §3.1).
 const INCEPTION: std::ops::Range<usize> = 12..16;
@@ -77,21 +77,6 @@ pub fn signed_bytes(rrsig: &[u8], owner: &[u8], rrset: Rrset<'_>) -> Vec<u8> {
     let mut bytes = rrsig.to_vec();
     append_canonical(&mut bytes, owner, rrset, &rrsig[ORIGINAL_TTL]);
     bytes
-}
-
-/// Appends the records in canonical form and order, with this TTL in wire form (RFC 4034 §6).
-pub(super) fn append_canonical(bytes: &mut Vec<u8>, owner: &[u8], rrset: Rrset<'_>, ttl: &[u8]) {
-    let mut rdatas: Vec<Vec<u8>> = rrset.rdatas().map(|rdata| signed_form(rrset.rtype, rdata)).collect();
-    rdatas.sort_unstable();
-    rdatas.dedup();
-    for rdata in rdatas {
-        bytes.extend_from_slice(owner);
-        bytes.extend(rrset.rtype.0.to_be_bytes());
-        bytes.extend(Class::IN.0.to_be_bytes());
-        bytes.extend(ttl);
-        bytes.extend((rdata.len() as u16).to_be_bytes());
-        bytes.extend(rdata);
-    }
 }
 
 /// The types with signatures at a name, for its NSEC record (RFC 4034 §4.1.2).

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::canonical_form::CanonicalForm;
 use super::canonical_order::canonical_key;
 use super::name_entry::{Block, BlockWriter, NameEntry, in_order};
 use super::observations::ObservationMarks;
@@ -49,6 +50,8 @@ pub struct Zone {
     pub(super) last_edit: Option<(u64, [u8; 8])>,
     /// The zone that this one is derived from.
     pub(super) written: Option<Arc<Zone>>,
+    /// The last version whose digest was computed, with its canonical form.
+    pub(super) last_digest: Option<Arc<(Zone, CanonicalForm)>>,
     /// Owners of NSEC records, in order; empty in an unsigned zone.
     nsec: OrderedNames,
     /// The NSEC3PARAM record that names the NSEC3 chain in use, if any.
@@ -526,6 +529,7 @@ impl ZoneNodes {
             observations: ObservationMarks::default(),
             last_edit: None,
             written: None,
+            last_digest: None,
             nsec: OrderedNames::default(),
             nsec3_param: None,
             nsec3: OrderedNames::default(),

@@ -65,7 +65,7 @@ impl ZoneSet {
             0 => self.lengths = self.lengths.map(|bits| bits | 1),
             count => self.lengths[ending(zone.origin().as_wire())] |= 1 << count,
         }
-        self.may_observe |= zone.has_aliases() || zone.has_checks() || zone.has_observations();
+        self.may_observe |= zone.has_aliases() || zone.has_checks() || zone.has_observations() || zone.has_digest();
         let hash = zone.origin_hash().bits();
         let same = |known: &Arc<Zone>| known.origin() == zone.origin();
         match self.zones.entry(hash, same, |known| known.origin_hash().bits()) {
@@ -97,7 +97,7 @@ impl ZoneSet {
         found
     }
 
-    /// False if no zone has an ALIAS, a CHECK or an observation. Periodic jobs then need not visit each zone.
+    /// False if no zone has an ALIAS, a CHECK, a ZONEMD or an observation. Periodic jobs then need not visit each zone.
     pub fn may_observe(&self) -> bool {
         self.may_observe
     }

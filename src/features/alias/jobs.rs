@@ -14,7 +14,7 @@ use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
 use crate::gossip::SystemClock;
 use crate::jobs::Limits;
-use crate::observation::{AliasObservation, Observation, replace_observations};
+use crate::observation::{Observation, replace_observations};
 use crate::zone::{Alias, Change, Name, Zone};
 
 /// The most aliases that are updated concurrently, and thus in one version.
@@ -56,7 +56,7 @@ pub(crate) struct FollowedAlias {
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct AliasInput {
     end: AliasEnd,
-    observations: Vec<AliasObservation>,
+    observations: Vec<Observation>,
 }
 
 impl Job for AliasJob {
@@ -131,7 +131,7 @@ impl AliasJob {
     fn input(&self, (origin, alias): &ZoneAlias, zones: &ClusterSnapshot) -> Option<AliasInput> {
         let zone = zones.get(origin)?;
         zone.get(alias.owner.as_wire()).filter(|entry| entry.alias().as_ref() == Some(alias))?;
-        Some(AliasInput { end: alias_end(zones, origin, alias), observations: zone.alias_observations(&alias.owner) })
+        Some(AliasInput { end: alias_end(zones, origin, alias), observations: zone.about_alias(&alias.owner) })
     }
 
     /// Records the result of a lookup, and updates `input` with its effect. Returns the time to wait if it is too early for that.
@@ -148,9 +148,8 @@ impl AliasJob {
             AliasStep::Keep => return Ok(None),
             AliasStep::Wait(early) => return Ok(Some(early)),
         };
-        let replaced =
-            std::mem::replace(&mut input.observations, vec![wanted.clone()]).into_iter().map(Observation::Alias);
-        let change = replace_observations(&alias.owner, replaced, [Observation::Alias(wanted)]);
+        let replaced = std::mem::replace(&mut input.observations, wanted.clone());
+        let change = replace_observations(&alias.owner, replaced, wanted);
         self.commit.observe(&self.cluster, origin, change).await?;
         follower.note_stored(now);
         Ok(None)

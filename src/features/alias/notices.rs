@@ -8,6 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use super::state::AliasFeature;
 use crate::admin::Caller;
+use crate::alias::FORMER_ADDRESS_TIME;
 use crate::cluster::Gauge;
 use crate::cluster_state::{ClusterSnapshot, ZoneKind, ZoneOperation};
 use crate::host::unix_time;
@@ -61,7 +62,8 @@ pub(crate) fn alias_addresses(zone: &Zone, alias: &Alias) -> BTreeSet<IpAddr> {
 }
 
 /// The problem with the target of an alias, if there is one. `now` is the time since 1970.
-fn problem(zone: &Zone, Alias { owner, target, .. }: &Alias, note: &AliasObservation, now: Duration) -> Option<String> {
+fn problem(zone: &Zone, alias: &Alias, note: &AliasObservation, now: Duration) -> Option<String> {
+    let Alias { owner, target, .. } = alias;
     // An alias that has just been made is told to its author, to whom "for 0s" says nothing.
     let lasting = |since_s: u64| {
         let time = now.saturating_sub(Duration::from_secs(since_s));
@@ -70,6 +72,9 @@ fn problem(zone: &Zone, Alias { owner, target, .. }: &Alias, note: &AliasObserva
     let is_served = has_address(zone, owner);
     let has_backup = || zone.get(owner.as_wire()).and_then(|it| it.check()).is_some_and(|it| !it.backups.is_empty());
     let last = match (is_served, note.addresses.is_empty(), note.state) {
+        (true, false, _) if zone.has_former_addresses(alias) => {
+            &format!("its former addresses are served for up to {}", span(FORMER_ADDRESS_TIME))
+        }
         (true, false, _) => "its last addresses are served",
         (true, true, _) => "only its own address records are served",
         (false, ..) if has_backup() => "the backup of its health check is served",
@@ -80,7 +85,8 @@ fn problem(zone: &Zone, Alias { owner, target, .. }: &Alias, note: &AliasObserva
         return None; // It was about a former target, and the new one is being looked up.
     }
     match note.state {
-        AliasTarget::Answers => None,
+        AliasTarget::Answers => (zone.has_unknown_ipv6(alias) && zone.rrset(owner, RecordType::AAAA).is_none())
+            .then(|| format!("{owner} is an alias of {target}, whose AAAA lookup fails: AAAA queries get SERVFAIL")),
         AliasTarget::Silent(since_s) => {
             let time = lasting(since_s).map(|time| format!(" for {time}")).unwrap_or_default();
             Some(format!("{owner} is an alias of {target}, whose lookup has failed{time}: {last}"))
@@ -168,13 +174,10 @@ impl AliasFeature {
                 sleep(LOOK_AGAIN).await;
                 continue;
             }
-            let has_failed = |owner: &Name| {
-                let observation = alias_at(owner).and_then(|alias| zone.alias_observation(&alias));
-                observation.is_some_and(|it| matches!(it.state, AliasTarget::Silent(_)))
-            };
-            let told = added.iter().filter(|owner| !has_address(zone, owner) || has_failed(owner)).map(|owner| {
+            let told = added.iter().filter_map(|owner| {
                 let problem = alias_at(owner).and_then(|it| self.alias_problem(&zones, zone, &it));
-                problem.unwrap_or_else(|| format!("{owner} has no address yet; `grapevine status` warns if that lasts"))
+                let pending = || format!("{owner} has no address yet; `grapevine status` warns if that lasts");
+                problem.or_else(|| (!has_address(zone, owner)).then(pending))
             });
             return WarningCode::UnresolvedAlias.about(origin, told.take(MAX_TOLD));
         }

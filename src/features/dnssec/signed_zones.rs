@@ -65,7 +65,7 @@ pub(crate) fn served(zones: &Published, signing: Arc<Signer>, were_signed: Vec<N
             *known = Some((Arc::clone(decisions), origins));
         }
         let before = signing.failed();
-        let served = views.of(&derived.of(snapshot.zones(), is_secondary), snapshot.views(), &signing);
+        let served = views.of(&derived.of(snapshot.zones()), snapshot.views(), &signing);
         let mut unsigned = closed(snapshot, &signing);
         unsigned.extend(were_signed.iter().take_while(|_| snapshot.state().is_joining()).cloned());
         unsigned.retain(|origin| signing.signed(origin).is_none());

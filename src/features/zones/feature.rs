@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::digest_job::DigestJob;
 use super::state::ZonesFeature;
 use super::{
     adopt, commands, decide, declare, handlers, privacy, record_pages, records, template, text_edit, wait, warnings,
@@ -116,6 +117,7 @@ impl Feature for ZonesFeature {
 
     fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {
         self.reports.follow(self.files.held.clone(), tasks);
+        tasks.spawn_job(DigestJob(self.cluster.clone()));
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {

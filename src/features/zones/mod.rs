@@ -4,6 +4,7 @@ pub(crate) mod adopt;
 pub(crate) mod commands;
 pub(crate) mod decide;
 pub(crate) mod declare;
+mod digest_job;
 mod feature;
 pub(crate) mod handlers;
 mod notices;

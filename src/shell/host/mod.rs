@@ -14,5 +14,5 @@ pub use clock::{system_time, unix_time, unix_time_s, wall_ms};
 pub use network::{AnyStream, connect, connect_blocking, connect_udp};
 pub use random::random;
 pub use simulation::{BlockingWork, Simulation, set_simulation, simulation};
-pub use source::{SourceAddress, bound_source, seen_by, send_from, source_for};
+pub use source::{SourceAddress, bound_source, seen_by, send_from, source_for, source_refresh};
 pub use threads::{block_on, sleep, spawn_blocking, spawn_blocking_in, spawn_thread};

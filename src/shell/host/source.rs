@@ -5,20 +5,19 @@
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::OnceLock;
-use std::time::{Duration, Instant};
+use std::sync::{Arc, OnceLock};
 
-use parking_lot::Mutex;
+use arc_swap::ArcSwap;
 use socket2::Socket;
 
 use super::simulation::simulation;
 use crate::net::is_public;
 use crate::netlink::{LOOPBACK, Link, interfaces, source_towards};
 
-/// How long choices are remembered. Addresses and routes can change.
-const CACHE_TIME: Duration = Duration::from_secs(2);
+/// The most servers whose choices are remembered. Adding one copies the others.
+const MAX_SERVERS: usize = 256;
 
-static LISTENERS: OnceLock<(Vec<IpAddr>, Mutex<Choices>)> = OnceLock::new();
+static LISTENERS: OnceLock<(Vec<IpAddr>, ArcSwap<Choices>)> = OnceLock::new();
 
 /// A listening address from which a server is reached.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -31,15 +30,16 @@ pub struct SourceAddress {
     pub is_on_link: bool,
 }
 
+/// The interfaces at the last refresh, and the choices since then.
+#[derive(Clone)]
 struct Choices {
-    since: Instant,
-    links: Option<Vec<Link>>,
+    links: Arc<[Link]>,
     by_server: HashMap<IpAddr, Option<SourceAddress>>,
 }
 
 impl Choices {
-    fn new() -> Choices {
-        Choices { since: Instant::now(), links: None, by_server: HashMap::new() }
+    fn read() -> Arc<Choices> {
+        Arc::new(Choices { links: interfaces().unwrap_or_default().into(), by_server: HashMap::new() })
     }
 }
 
@@ -48,22 +48,31 @@ pub fn send_from(listen: &[SocketAddr]) {
     let has_wildcard = |ip: &IpAddr| listen.iter().any(|it| it.ip().is_unspecified() && it.is_ipv4() == ip.is_ipv4());
     let own = Vec::from_iter(listen.iter().map(SocketAddr::ip).filter(|ip| !ip.is_loopback() && !has_wildcard(ip)));
     if !own.is_empty() && simulation().is_none() {
-        LISTENERS.get_or_init(|| (own, Mutex::new(Choices::new())));
+        LISTENERS.get_or_init(|| (own, ArcSwap::new(Choices::read())));
     }
 }
 
-/// The listening address for traffic to a server, if one fits.
+/// The function that follows changes of addresses and routes, if any traffic depends on them. It blocks.
+pub fn source_refresh() -> Option<impl Fn() + Copy + Send> {
+    LISTENERS.get().map(|(_, published)| move || published.store(Choices::read()))
+}
+
+/// The listening address for traffic to a server, if one fits. It takes no lock.
 pub fn source_for(server: IpAddr) -> Option<SourceAddress> {
-    let (own, choices) = LISTENERS.get()?;
-    let mut choices = choices.lock();
-    if choices.since.elapsed() >= CACHE_TIME {
-        *choices = Choices::new();
+    let (own, published) = LISTENERS.get()?;
+    let choices = published.load();
+    if let Some(known) = choices.by_server.get(&server) {
+        return *known;
     }
-    let Choices { links, by_server, .. } = &mut *choices;
-    *by_server.entry(server).or_insert_with(|| {
-        let default = source_towards(SocketAddr::new(server, 53)).ok()?;
-        choose(own, links.get_or_insert_with(|| interfaces().unwrap_or_default()), default, server)
-    })
+    let default = source_towards(SocketAddr::new(server, 53)).ok();
+    let chosen = default.and_then(|default| choose(own, &choices.links, default, server));
+    if choices.by_server.len() < MAX_SERVERS {
+        let mut next = Choices::clone(&choices);
+        next.by_server.insert(server, chosen);
+        // After a concurrent change, the next query chooses again.
+        published.compare_and_swap(&choices, Arc::new(next));
+    }
+    chosen
 }
 
 /// The address that a socket to this server has to be bound to. `None` if the kernel's choice is right.

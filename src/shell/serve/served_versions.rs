@@ -41,10 +41,6 @@ impl ServedVersions {
         let derived = plain.unwrap_or_else(|| Arc::new(served.clone()));
         // It has written records and observations, from which the earlier version is derived again.
         let earlier = self.find(derived.derived_from().unwrap_or(&derived), serial, restore_ms)?;
-        // A zone with a digest that is not derived is a secondary or pre-signed zone, and is served as it is.
-        if derived.has_digest() && derived.derived_from().is_none() {
-            return self.signed.earlier(served, earlier);
-        }
         self.signed.earlier(served, Arc::unwrap_or_clone(derive(&Arc::new(earlier), Some(&derived))))
     }
 

@@ -503,3 +503,26 @@ fn no_zone_becomes_private_while_a_member_of_the_previous_release_would_answer_f
     cluster.nodes[0].told(commands[0]);
     assert!(cluster.running().all(|node| lookup(node.dns, "www.example.test.", RecordType::A).is_empty()));
 }
+
+#[test]
+#[ignore = "needs history: builds the previous release"]
+fn both_releases_serve_the_same_zone_digest_and_it_is_computed_after_the_upgrade() {
+    let mut cluster = Cluster::start_program(2, &release(PREVIOUS), &[]);
+    let digests = |node: &Node| lookup(node.dns, "example.test.", RecordType::from(63));
+    let record = format!("@ ZONEMD 1 1 1 {}", "00".repeat(48));
+    own_command(&cluster.nodes[0], &["record", "add", ORIGIN, &record, "--wait", "all"]);
+    let written = digests(&cluster.nodes[1]);
+    assert_eq!(written.len(), 1);
+    upgrade(&mut cluster.nodes[0]);
+    until("both members", || cluster.nodes[0].sees_alive(2));
+    cluster.nodes[0].told(&["record", "add", ORIGIN, "new A 192.0.2.9", "--wait", "all"]);
+    assert!(cluster.running().all(|node| digests(node) == written));
+
+    let serial = |node: &Node| node.zone(ORIGIN).expect("the zone")["serial"].as_u64().expect("a number");
+    let before = serial(&cluster.nodes[0]);
+    upgrade(&mut cluster.nodes[1]);
+    until("the computed digest", || cluster.running().all(|node| digests(node).len() == 1 && digests(node) != written));
+    cluster.await_equal();
+    assert_eq!(digests(&cluster.nodes[0]), digests(&cluster.nodes[1]));
+    assert_eq!(serial(&cluster.nodes[0]), before + 1);
+}

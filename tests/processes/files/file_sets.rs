@@ -209,6 +209,6 @@ fn an_edit_of_a_large_zone_reports_its_outdated_zonemd_record() {
     node.save("a.test", &format!("{HEAD}@ ZONEMD 1 1 241 {}\n{hosts}", "ab".repeat(48)));
     node.start();
     until("the marker", || node.read_file("a.test").contains("; grapevine:"));
-    node.told(&["record", "add", "a.test", "new", "A", "10.4.0.2"]);
+    node.told(&["record", "add", "a.test", "new", "A", "10.4.0.2", "--yes"]);
     await_report(&node, "the ZONEMD record is not for serial 2");
 }

@@ -81,7 +81,7 @@ fn an_alias_has_the_addresses_of_its_target_and_people_see_only_the_alias() {
     nodes[0].told(&["record", "delete", SHOP, "@", "ALIAS"]);
     until("no address", || nodes.iter().all(|node| addresses(node, "A").is_empty()));
 
-    let circular = nodes[0].ctl(&["record", "add", SHOP, "@", "ANAME", "shop.test."]);
+    let circular = nodes[0].ctl(&["record", "add", SHOP, "@", "ANAME", "shop.test.", "--yes"]);
     assert!(circular.status.success() && said(&circular).contains("forms a loop"), "{circular:?}");
     let here = nodes[0].ctl(&["record", "replace", SHOP, "@", "ALIAS", "www.provider.invalid."]);
     assert!(said(&here).contains("which has no address") && said(&here).contains("resolver.routes"), "{here:?}");
@@ -136,10 +136,10 @@ fn an_adopted_alias_follows_its_target_and_records_without_effect_are_reported()
     let scene = Scene::new();
     let (primary, node) = (outsider(&scene), scene.serving_node("one"));
     let records = "app ALIAS www\nflat ALIAS www\nfixed ALIAS www\nfixed 300 A 192.0.2.9\nlua TYPE65402 \\# 3 000100";
-    primary.told(&["record", "add", "corp.example", records]);
+    primary.told(&["record", "add", "corp.example", records, "--yes"]);
     let overrides = "near ALIAS www\nnear 60 A 192.0.2.7\nfar ALIAS note.example.test.\nfar 60 A 192.0.2.6";
     primary.told(&["zone", "add", "example.test", "--ns", "ns.test"]);
-    primary.told(&["record", "add", "corp.example", overrides]);
+    primary.told(&["record", "add", "corp.example", overrides, "--yes"]);
     primary.told(&["settings", "set", "dns.also-notify", &node.dns.to_string()]);
     node.told(&["zone", "mirror", "corp.example", &primary.dns.to_string()]);
     let await_answer = |label: &str, address: &str| {

@@ -60,6 +60,56 @@ fn an_alias_whose_lookup_fails_keeps_its_addresses_or_fails() {
 }
 
 #[test]
+fn an_alias_keeps_only_the_addresses_of_its_own_target_beyond_an_hour() {
+    let (_cluster, node) = start();
+    node.world.outside().records = vec!["old.provider.example. 1 A 203.0.113.1".to_owned()];
+    node.run_all(&format!(
+        "record add {ORIGIN} moved ALIAS old.provider.example.\nrecord add {ORIGIN} same ALIAS old.provider.example."
+    ));
+    node.world.outside().failing_types = ["A", "AAAA"].map(str::to_owned).into();
+    let said = node.ctl(&["record", "set", ORIGIN, "moved", "ALIAS", "new.provider.example."]).said();
+    assert!(said.contains("its former addresses are served for up to 1h"), "{said}");
+    node.world.run_for(Duration::from_secs(3000));
+    node.kill();
+    node.start();
+    let both = || ["moved", "same"].map(|it| addresses(&node, CLIENT, it));
+    assert_eq!(both(), ["203.0.113.1"; 2]);
+    assert_eq!(node.ask(CLIENT, "moved.example.test", "AAAA").rcode, "NOERROR");
+    node.world.run_for(Duration::from_secs(700));
+    assert_eq!(both(), ["SERVFAIL", "203.0.113.1"]);
+}
+
+#[test]
+fn an_alias_fails_aaaa_queries_until_a_lookup_of_its_target_has_a_result() {
+    let (_cluster, node) = start();
+    let records =
+        ["old.lb.example. 1 A 203.0.113.1", "old.lb.example. 1 AAAA 2001:db8::1", "new.lb.example. 1 A 203.0.113.2"];
+    node.world.outside().records = records.map(str::to_owned).into();
+    node.run_all(&format!("record add {ORIGIN} app ALIAS old.lb.example."));
+    let fail = |types: &[&str]| node.world.outside().failing_types = types.iter().map(|it| (*it).to_owned()).collect();
+    let ipv6 = || node.ask(CLIENT, "app.example.test", "AAAA");
+    fail(&["A", "AAAA"]);
+    node.run_all(&format!("record set {ORIGIN} app ALIAS new.lb.example."));
+    assert_eq!(ipv6().data("AAAA"), ["2001:db8::1"]);
+
+    fail(&["AAAA"]);
+    until("the new target", || addresses(&node, CLIENT, "app") == "203.0.113.2");
+    assert_eq!(ipv6().rcode, "SERVFAIL");
+    until("the notice", || node.status()["overview"]["notices"].to_string().contains("AAAA queries get SERVFAIL"));
+    let said = node.ctl(&["record", "add", ORIGIN, "fresh", "ALIAS", "new.lb.example."]).said();
+    assert!(said.contains("AAAA queries get SERVFAIL"), "{said}");
+
+    fail(&[]);
+    until("the result", || ipv6().rcode == "NOERROR" && ipv6().records.is_empty());
+    // A later failure leaves that result.
+    fail(&["AAAA"]);
+    node.kill();
+    node.start();
+    node.world.run_for(Duration::from_secs(120));
+    assert_eq!(ipv6().rcode, "NOERROR");
+}
+
+#[test]
 fn an_alias_without_addresses_in_a_secondary_zone_fails_and_its_reverse_names_expire() {
     let (_cluster, node) = start();
     let records = [
@@ -75,6 +125,7 @@ fn an_alias_without_addresses_in_a_secondary_zone_fails_and_its_reverse_names_ex
     let questions = [("bare", "A"), ("bare", "AAAA"), ("bare", "TXT"), ("flat", "AAAA")];
     let rcodes = questions.map(|(label, rtype)| node.ask(CLIENT, &format!("{label}.far.test"), rtype).rcode);
     assert_eq!(rcodes, ["SERVFAIL", "SERVFAIL", "NOERROR", "NOERROR"]);
+    until("the report", || node.run("zone mirror").contains("address queries for bare.far.test. fail"));
 
     // The synthesized names of its addresses expire with the zone.
     node.run_all("settings set dns.reverse-names true");
@@ -84,21 +135,41 @@ fn an_alias_without_addresses_in_a_secondary_zone_fails_and_its_reverse_names_ex
     wait_within(Duration::from_secs(300), "the expiry", || if has_name() { Err(()) } else { Ok(()) });
 }
 
-#[test]
-fn each_version_and_each_view_has_its_own_zone_digest() {
-    // The example of RFC 8976, appendix A.1, one edit before its end.
-    const DIGEST: &str =
-        "c68090d90a7aed716bc459f9340e3d7c1370d4d24b7e2fc3a1ddc0b9a87153b9a9713b3c9ae5cc27777f98b8e730044c";
-    let (_cluster, node) = start();
+/// The digest of the example in RFC 8976, appendix A.1.
+const DIGEST: &str = "c68090d90a7aed716bc459f9340e3d7c1370d4d24b7e2fc3a1ddc0b9a87153b9a9713b3c9ae5cc27777f98b8e730044c";
+
+/// Creates that zone with another serial and digest, and returns a function that queries its ZONEMD record.
+fn add_rfc_example<'n>(node: &'n Node, serial: u32, digest: &str) -> impl Fn(&str) -> String + use<'n> {
     let zone = format!(
-        "$TTL 3600\n@ 86400 SOA ns1 admin 2018031899 1800 900 604800 86400\n@ 86400 NS ns1\n@ 86400 NS ns2\n\
-         @ 86400 ZONEMD 2018031899 1 1 {}\nns1 A 203.0.113.63\n",
-        "00".repeat(48)
+        "$TTL 3600\n@ 86400 SOA ns1 admin {serial} 1800 900 604800 86400\n@ 86400 NS ns1\n@ 86400 NS ns2\n\
+         @ 86400 ZONEMD {serial} 1 1 {digest}\nns1 A 203.0.113.63\nns2 AAAA 2001:db8::63\n"
     );
     node.save_zone("example", &zone);
     until("the zone", || node.serial("example").is_some());
-    node.run_all("record add example ns2 3600 AAAA 2001:db8::63");
-    let digest = |client| node.ask(client, "example", "ZONEMD").data("ZONEMD").concat().to_lowercase();
+    |client| node.ask(client, "example", "ZONEMD").data("ZONEMD").concat().to_lowercase()
+}
+
+#[test]
+fn a_right_zone_digest_keeps_its_serial_and_the_first_edit_has_a_new_one() {
+    let (_cluster, node) = start();
+    let digest = add_rfc_example(&node, 2_018_031_900, DIGEST);
+    node.world.run_for(Duration::from_secs(10));
+    assert!(digest(CLIENT).starts_with("2018031900 ") && digest(CLIENT).contains(DIGEST), "{}", digest(CLIENT));
+    node.run_all("record add example www A 192.0.2.1");
+    let edited = digest(CLIENT);
+    assert!(edited.starts_with("2018031901 ") && !edited.contains(DIGEST), "{edited}");
+    node.world.run_for(Duration::from_secs(10));
+    assert_eq!(digest(CLIENT), edited);
+}
+
+#[test]
+fn each_version_and_each_view_has_its_own_zone_digest() {
+    let (_cluster, node) = start();
+    let digest = add_rfc_example(&node, 2_018_031_899, &"00".repeat(48));
+    until("the version with the right digest", || digest(CLIENT).contains(DIGEST));
+    node.kill();
+    node.start();
+    node.world.run_for(Duration::from_secs(10));
     assert!(digest(CLIENT).starts_with("2018031900 ") && digest(CLIENT).contains(DIGEST), "{}", digest(CLIENT));
 
     node.run_all(&format!("view add inside {INSIDE}/32\nrecord add example in A 10.0.0.1 --view inside"));

@@ -17,6 +17,8 @@ pub(crate) const PRIMARY: &str = "198.51.100.54";
 pub(crate) struct Outside {
     /// The records that the upstream knows, as `NAME TTL TYPE DATA`.
     pub(crate) records: Vec<String>,
+    /// The record types whose queries get SERVFAIL.
+    pub(crate) failing_types: BTreeSet<String>,
     /// The zones of the primary. Each has such records, the SOA first.
     pub(crate) zones: BTreeMap<String, Vec<String>>,
     /// The lists, by URL.
@@ -61,6 +63,10 @@ impl Outside {
             _ => return Err(io::ErrorKind::ConnectionRefused.into()),
         };
         let (mut response, mut name, rtype) = Message::response_to(query);
+        if self.failing_types.contains(&rtype) {
+            response.0[3] |= 2;
+            return Ok(response.0);
+        }
         loop {
             let at_name = Vec::from_iter(records.iter().filter(|record| field(record, 0) == name));
             let of_type = |wanted: &str| Vec::from_iter(at_name.iter().filter(|record| field(record, 2) == wanted));

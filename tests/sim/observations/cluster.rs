@@ -10,7 +10,7 @@ use grapevine::clock::Now;
 use grapevine::cluster_state::ClusterSnapshot;
 use grapevine::master::{EditLines, rdata_to_text, record_to_text};
 use grapevine::node::{Command, DirectEdit, Edit, Ticket};
-use grapevine::observation::{DerivedZones, Observation, ProbeFailure, derive, replace_observations};
+use grapevine::observation::{DerivedZones, ProbeFailure, derive, replace_observations};
 use grapevine::rendezvous::choose_member;
 use grapevine::replica::{EditOrigin, EditSource, EditTerms, HistoryQuery, VersionVector, find_serial};
 use grapevine::zone::{Alias, Change, RecordType, Zone};
@@ -155,7 +155,7 @@ impl Cluster {
     /// Derives a node's zone, and checks that an IXFR would start from the version that it has served before.
     fn serve(&mut self, node: usize) {
         let (machine, observer) = (&self.world.machines[node], &mut self.observers[node]);
-        let zone = Arc::clone(observer.derived.of(&machine.served, |_| false).get(&origin(ORIGIN)).expect("the zone"));
+        let zone = Arc::clone(observer.derived.of(&machine.served).get(&origin(ORIGIN)).expect("the zone"));
         if observer.served.last().is_some_and(|last| last.version() == zone.version()) {
             return;
         }
@@ -224,13 +224,9 @@ impl Cluster {
             ),
         };
         let follower = self.observers[node].followers.entry(alias.clone()).or_default();
-        let current = zone.alias_observations(&alias.owner);
+        let current = zone.about_alias(&alias.owner);
         let AliasStep::Replace(wanted) = follower.step(&alias, &current, &look, now) else { return None };
         follower.note_stored(now);
-        Some(replace_observations(
-            &alias.owner,
-            current.into_iter().map(Observation::Alias),
-            [Observation::Alias(wanted)],
-        ))
+        Some(replace_observations(&alias.owner, current, wanted))
     }
 }

@@ -167,3 +167,11 @@ fn an_outdated_zone_digest_is_a_warning_unless_the_nodes_compute_it() {
     assert_eq!(levels(&format!("@ ZONEMD 0 1 1 {digest}\n")), []);
     assert_eq!(levels(&format!("@ ZONEMD 0 1 241 {digest}\n")), [(Level::Warning, 5)]);
 }
+
+#[test]
+fn an_alias_in_a_pre_signed_zone_is_a_warning_unless_it_has_addresses() {
+    let signed = "@ RRSIG SOA 13 1 60 20900101000000 20200101000000 1 example. AAAA\n";
+    let warns = |lines: &str| findings(lines).iter().any(|(.., message)| message.contains("an alias is not resolved"));
+    assert!(warns(&format!("{signed}www ALIAS ns\n")));
+    assert!(!warns(&format!("{signed}www ALIAS ns\nwww A 192.0.2.1\n")) && !warns("www ALIAS ns\n"));
+}
