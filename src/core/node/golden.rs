@@ -66,6 +66,7 @@ fn the_golden_datagrams() {
     variants!(golden, Confirmation {
         Ask { from: here(), id: 300, incarnation: INCARNATION, version: version(), again: false },
         Kept { from: here(), id: 300 },
+        KeptBeside { from: here(), id: 300, rival: Dot { actor: ActorId([0xa1; 16]), seq: 300 } },
     });
     variants!(golden, MemberQuestion {
         Ask { from: here(), id: 300, inquiry: Inquiry::Health },

@@ -283,6 +283,7 @@ impl Node {
             self.edits.enqueue(state, None, command);
         }
         self.edits.reply_to_members(state);
+        self.edits.review_rivals(state);
         if changed.incomplete
             && let Some(from) = from
         {

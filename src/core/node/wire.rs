@@ -196,6 +196,15 @@ pub(super) enum Confirmation {
         /// As asked.
         id: u64,
     },
+    /// The same, but the sender has made a concurrent edit that may conflict. From cluster level 9.
+    KeptBeside {
+        /// The sender's gossip address.
+        from: SocketAddr,
+        /// As asked.
+        id: u64,
+        /// That edit.
+        rival: Dot,
+    },
 }
 
 /// A request that a client waits for, or the answer.

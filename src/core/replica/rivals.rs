@@ -1,4 +1,4 @@
-//! Reports concurrent [statements](super::statements) that differ: to the client of one of them, and in the list of conflicts.
+//! Reports concurrent [statements](super::statements) that differ: to their clients, and in the list of conflicts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,7 +6,7 @@ use super::history::Authorship;
 use super::owner_state::LiveRecord;
 use super::state::ZoneState;
 use super::statements::{MAX_STATEMENTS, StatedRrset, declared};
-use super::{Batch, SoaChange, Stamp, VersionVector, ZoneReplica};
+use super::{ActorId, Batch, Dot, SoaChange, Stamp, VersionVector, ZoneReplica};
 use crate::zone::{Change, Name, NameEntry, RecordType, Soa, Zone};
 
 /// The stated TTL and the records of an RRset.
@@ -140,6 +140,16 @@ impl ZoneReplica {
             StatedRrset::new(zone.origin(), RecordType::SOA, Some(ttl), std::iter::once(rdata.as_wire()))
         });
         (both[0] != both[1]).then_some(both)
+    }
+
+    /// The newest edit of `actor` that is concurrent with `version`, and can be its rival.
+    pub fn possible_rival(&self, actor: ActorId, version: &VersionVector) -> Option<Dot> {
+        let edits = Vec::from_iter(version.iter().filter_map(|(actor, seq)| self.log().get(Dot { actor, seq })));
+        let is_unseen = |dot: &Dot| !version.contains(*dot) && !edits.iter().any(|edit| edit.deps.contains(*dot));
+        let dots = (1..=self.state().version().get(actor)).rev().map(|seq| Dot { actor, seq });
+        let unseen = dots.take_while(is_unseen).map_while(|dot| self.log().get(dot));
+        let mut concurrent = unseen.filter(|batch| !batch.deps.includes(version));
+        concurrent.find(|batch| !batch.statements().is_empty() || batch.soa != SoaChange::default()).map(|it| it.dot)
     }
 
     /// The conflicting statements made since an edit, or concurrently. After thousands of other edits, only

@@ -43,8 +43,11 @@ fn pairs() -> usize {
 }
 
 #[test]
-fn of_two_deployments_at_once_at_least_one_is_told_if_the_zone_is_not_as_declared() {
+fn two_deployments_at_once_are_told_if_the_zone_is_not_as_declared() {
     let cluster = Cluster::start(5);
+    until("the cluster level", || {
+        cluster.nodes.iter().all(|node| node.status()["level"] == grapevine::membership::LEVEL)
+    });
     let (mut told, mut merged) = (0, 0);
     for round in 0..pairs() + EXTRA_PAIRS {
         if round >= pairs() && merged > 0 {
@@ -71,6 +74,7 @@ fn of_two_deployments_at_once_at_least_one_is_told_if_the_zone_is_not_as_declare
         let contested = cluster.nodes[3].zone(ORIGIN).expect("the zone")["contested"].as_u64();
         assert_eq!(contested, Some(u64::from(served.len() > 1)), "round {round}: {served:?}");
         if served.len() > 1 {
+            assert_eq!(codes, [CONTESTED; 2], "round {round}");
             let both = format!("{}{}", said(&outputs[0]), said(&outputs[1]));
             assert!(declared.iter().all(|address| both.contains(address)), "{both}");
         }

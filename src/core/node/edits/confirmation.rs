@@ -3,6 +3,9 @@
 //! The node that took the edit asks all live members. A member replies when it has stored that version of the zone, now
 //! or later. Members that have not replied are asked again, and then also fetch what they lack. A version that does not fit a
 //! datagram is sent in parts, and a member counts once it has confirmed all of them.
+//!
+//! A member that has made a concurrent statement names it in its reply, which counts once that edit has arrived here. So both
+//! clients learn of a conflict, in whatever order the datagrams arrive.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
@@ -26,6 +29,8 @@ const TEST_PATHS_AT: u32 = 3;
 const MAX_OWED: usize = 1024;
 /// The most actors in one request, so that it fits a datagram. Only an edit that changes nothing waits for more than one.
 const MAX_ACTORS: usize = 32;
+/// The cluster level from which all members understand [`Confirmation::KeptBeside`].
+const RIVALS_LEVEL: u8 = 9;
 
 /// A client that waits for its edit to spread.
 #[derive(Debug)]
@@ -40,6 +45,8 @@ struct Watch {
     deadline: Duration,
     /// The replies so far: the member and the index of the part.
     stored: BTreeSet<(SocketAddr, usize)>,
+    /// The replies that count once the member's concurrent edit has arrived.
+    awaited: BTreeMap<(SocketAddr, usize), Dot>,
     repetitions: u32,
 }
 
@@ -83,9 +90,19 @@ impl Edits {
         let id = self.confirmations.next_id.unwrap_or_else(|| rand::RngExt::random::<u64>(&mut state.rng) / 2);
         self.confirmations.next_id = Some(id + parts.len() as u64);
         let deadline = state.out.now().mono + wait.timeout;
-        let stored = BTreeSet::new();
-        let watch =
-            Watch { ticket, applied, incarnation, parts, stated, wait: wait.level, deadline, stored, repetitions: 0 };
+        let (stored, awaited) = Default::default();
+        let watch = Watch {
+            ticket,
+            applied,
+            incarnation,
+            parts,
+            stated,
+            wait: wait.level,
+            deadline,
+            stored,
+            awaited,
+            repetitions: 0,
+        };
         self.ask_members(state, id, &watch, false);
         self.confirmations.watches.insert(id, watch);
         state.out.arm(ASK_AGAIN.min(wait.timeout), Timer::Confirm(id));
@@ -109,7 +126,8 @@ impl Edits {
         state: &mut NodeState,
         message: Confirmation,
     ) -> Option<SocketAddr> {
-        let (Confirmation::Ask { from, .. } | Confirmation::Kept { from, .. }) = message;
+        let (Confirmation::Ask { from, .. } | Confirmation::Kept { from, .. } | Confirmation::KeptBeside { from, .. }) =
+            message;
         if !state.is_member(from) {
             return None;
         }
@@ -125,16 +143,28 @@ impl Edits {
                 self.reply_to_members(state);
                 (again && self.confirmations.owed.iter().any(is_same)).then_some(from)
             }
-            Confirmation::Kept { id, .. } => {
-                if let Some((&first, watch)) = self.confirmations.watches.range_mut(..=id).next_back()
-                    && id - first < watch.parts.len() as u64
-                {
-                    watch.stored.insert((from, (id - first) as usize));
-                    self.review(state, first, false);
-                }
-                None
-            }
+            Confirmation::Kept { id, .. } => self.on_reply(state, from, id, None),
+            Confirmation::KeptBeside { id, rival, .. } => self.on_reply(state, from, id, Some(rival)),
         }
+    }
+
+    /// Returns the member if it has replied before, and its concurrent edit is still missing.
+    fn on_reply(&mut self, state: &mut NodeState, from: SocketAddr, id: u64, rival: Option<Dot>) -> Option<SocketAddr> {
+        let (&first, watch) = self.confirmations.watches.range_mut(..=id).next_back()?;
+        let reply = (from, usize::try_from(id - first).ok().filter(|part| *part < watch.parts.len())?);
+        match rival {
+            _ if watch.awaited.contains_key(&reply) => return Some(from),
+            Some(rival) => drop(watch.awaited.insert(reply, rival)),
+            None => drop(watch.stored.insert(reply)),
+        }
+        self.review(state, first, false);
+        None
+    }
+
+    /// Answers the clients that have waited only for concurrent edits, if these have arrived.
+    pub(in crate::node) fn review_rivals(&mut self, state: &mut NodeState) {
+        let watches = self.confirmations.watches.iter().filter(|(_, watch)| !watch.awaited.is_empty());
+        Vec::from_iter(watches.map(|(id, _)| *id)).into_iter().for_each(|id| self.review(state, id, false));
     }
 
     /// Replies to the members that wait for versions which this node has by now, as soon as they are on disk.
@@ -145,13 +175,20 @@ impl Edits {
         let (replica, durability, from) = (&state.replica, &state.durability, state.config.gossip);
         let has = |owed: &PendingReply| {
             let zone = replica.get(owed.incarnation).map(|zone| zone.state());
-            zone.is_some_and(|zone| zone.version().includes(&owed.version) && !durability.is_outdated(zone.zone()))
+            // A staged edit can be a rival.
+            let is_settled = |zone| !durability.is_outdated(zone) && !replica.is_staged(zone);
+            zone.is_some_and(|zone| zone.version().includes(&owed.version) && is_settled(zone.zone()))
         };
         let (ready, owed): (VecDeque<PendingReply>, _) =
             std::mem::take(&mut self.confirmations.owed).into_iter().partition(has);
         self.confirmations.owed = owed;
-        for PendingReply { to, id, incarnation, .. } in ready {
-            let payload = wire::confirmation_datagram(&Confirmation::Kept { from, id });
+        for PendingReply { to, id, incarnation, version } in ready {
+            let actor = state.facts.actor.filter(|_| state.level() >= RIVALS_LEVEL);
+            let reply = match actor.and_then(|actor| state.replica.get(incarnation)?.possible_rival(actor, &version)) {
+                Some(rival) => Confirmation::KeptBeside { from, id, rival },
+                None => Confirmation::Kept { from, id },
+            };
+            let payload = wire::confirmation_datagram(&reply);
             let zone = state.name_of(incarnation);
             state.durability.answer(&zone, Effect::SendDatagram { to, payload }, &mut state.out);
         }
@@ -181,7 +218,10 @@ impl Edits {
     }
 
     fn review(&mut self, state: &mut NodeState, id: u64, is_over: bool) {
-        let Some(watch) = self.confirmations.watches.get(&id) else { return };
+        let Some(watch) = self.confirmations.watches.get_mut(&id) else { return };
+        let zone = state.replica.get(watch.incarnation).filter(|_| !is_over);
+        let counts = |_: &_, rival: &mut Dot| zone.is_none_or(|zone| zone.state().version().contains(*rival));
+        watch.stored.extend(watch.awaited.extract_if(.., counts).map(|(reply, _)| reply));
         let live = 1 + state.membership.alive_count();
         let needed = match watch.wait {
             WaitFor::Local => 1,

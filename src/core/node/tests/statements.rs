@@ -1,5 +1,5 @@
 //! Two clients that state the same RRset through two nodes: whenever one of them does not get what it stated, at least one is
-//! told.
+//! told. If the edits are merged, both are.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +25,7 @@ fn replace(last: u8) -> DirectEdit {
 }
 
 #[test]
-fn one_of_two_clients_with_conflicting_statements_is_told() {
+fn both_clients_with_conflicting_statements_are_told() {
     let mut rng = SmallRng::seed_from_u64(39);
     let (mut world, mut overlapping, mut merged) = (World::new(5), 0, 0);
     world.pass(3_000);
@@ -52,6 +52,7 @@ fn one_of_two_clients_with_conflicting_statements_is_told() {
         let records = world.records(0);
         let is_merged = records.len() > 1;
         assert_eq!(contested, [usize::from(is_merged); 5], "round {round}: {records:?}");
+        assert!(!is_merged || !one.rivals.is_empty() && !other.rivals.is_empty(), "round {round}: only one is told");
         if is_over {
             assert!(!is_merged && !is_told && has_replaced, "round {round}: one came after the other");
         } else {
