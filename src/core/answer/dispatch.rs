@@ -58,8 +58,8 @@ pub fn answer(zones: &ClusterSnapshot, query: &[u8], context: &Context<'_>, resp
     message.finish();
     match remaining {
         Remaining::Nothing => Outcome::Respond,
-        Remaining::Blocked(zone, _) => Outcome::Blocked(zone),
-        Remaining::Drop(zone) => Outcome::Drop(Some(zone)),
+        Remaining::Blocked(_, matched, _) => Outcome::Blocked(matched),
+        Remaining::Drop(matched) => Outcome::Drop(Some(matched)),
         Remaining::Modified(modification) => Outcome::Modified(modification),
         Remaining::Identify => Outcome::Unidentified,
         Remaining::Difference => transfer::begin(zones, &query, context)

@@ -13,7 +13,7 @@ use super::resolve::{Remaining, Resolution, Stage};
 use super::trace::Trace;
 use crate::cluster_state::ClusterSnapshot;
 use crate::local::LocalSettings;
-use crate::querylog::Modification;
+use crate::querylog::{Modification, PolicyMatch};
 use crate::zone::{Class, Name};
 
 /// The result of the lookup.
@@ -21,8 +21,8 @@ use crate::zone::{Class, Name};
 pub enum TargetAnswer {
     /// Upstreams answer for the target.
     Outside(Onward),
-    /// This policy zone blocks the whole answer, with this reply.
-    Blocked(Name, BlockedReply),
+    /// This policy zone blocks the whole answer, with this rule and this reply.
+    Blocked(Name, PolicyMatch, BlockedReply),
     /// The node has data for it.
     Own(OwnPart),
 }
@@ -98,7 +98,7 @@ pub fn follow(
             }
             (Some((name.to_ascii_lowercase().into(), onward)), modification)
         }
-        Remaining::Blocked(zone, reply) => return TargetAnswer::Blocked(zone, reply),
+        Remaining::Blocked(zone, matched, reply) => return TargetAnswer::Blocked(zone, matched, reply),
         Remaining::Modified(modification) => (None, Some(modification)),
         _ => (None, None),
     };

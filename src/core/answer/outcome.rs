@@ -7,20 +7,20 @@ use super::Transfer;
 use super::resolve::beside_cname;
 use crate::access::Requester;
 use crate::devices::ClientDevice;
-use crate::querylog::Modification;
-use crate::zone::{Name, RecordType, ViewName};
+use crate::querylog::{Modification, PolicyMatch};
+use crate::zone::{RecordType, ViewName};
 
 /// The action for a query.
 #[derive(Debug)]
 pub enum Outcome {
     /// Send the response buffer.
     Respond,
-    /// Send the response buffer. This policy zone blocks the name.
-    Blocked(Name),
+    /// Send the response buffer. This rule blocks the name.
+    Blocked(PolicyMatch),
     /// Send the response buffer. A local name or a rewrite has replaced the public answer.
     Modified(Modification),
-    /// Send nothing. If a policy zone demands that, this is its name.
-    Drop(Option<Name>),
+    /// Send nothing. If a policy zone demands that, this is its rule.
+    Drop(Option<PolicyMatch>),
     /// Send a zone, message by message. Over UDP, the response buffer has the SOA. It can be replaced by the difference
     /// to the client's version, see [`Transfer::datagram`].
     Transfer(Box<Transfer>),

@@ -26,7 +26,7 @@ use crate::blocking::group_of;
 use crate::cluster_state::{ClusterState, ZoneOperation};
 use crate::encryption::without_secrets;
 use crate::local::LocalSource;
-use crate::querylog::Modification;
+use crate::querylog::{Modification, PolicyMatch};
 use crate::zone::{
     AnswerSize, MAX_NAME, NO_NAME, Name, NameEntry, RecordType, Zone, ZoneSet, is_wire_at_or_below, rdata, serial_gt,
 };
@@ -136,12 +136,12 @@ pub(super) enum Remaining {
     },
     /// Nothing: a local name or a rewrite is the answer.
     Modified(Modification),
-    /// Nothing: this policy zone blocks the name, with this reply.
-    Blocked(Name, BlockedReply),
+    /// Nothing: this policy zone blocks the name, with this rule and this reply.
+    Blocked(Name, PolicyMatch, BlockedReply),
     /// Find out which device the client is, and begin anew.
     Identify,
-    /// Drop the response, as this policy zone demands.
-    Drop(Name),
+    /// Drop the response, as this rule demands.
+    Drop(PolicyMatch),
 }
 
 impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
@@ -336,16 +336,19 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             let max_ttl = policy::max_ttl(self.zones, policies, of_client, name.lower(), now_s);
             Ok(Remaining::Resolve { name: name.written().into(), is_allowed, max_ttl, modification: None })
         };
-        let Some((zone, action)) = found.map(|it| (it.zone, it.action)) else { return resolve(false) };
+        let Some(found) = found else { return resolve(false) };
+        let (zone, action, matched) = match found.action {
+            PolicyAction::Pass => return resolve(true),
+            PolicyAction::Truncate if context.transport != Transport::Udp => return resolve(false),
+            PolicyAction::Truncate => return Err(Full),
+            action => (found.zone, action, found.to_match(name.lower(), self.state)),
+        };
         match action {
-            PolicyAction::Pass => resolve(true),
-            PolicyAction::Drop if is_question => Ok(Remaining::Drop(zone.origin().clone())),
-            PolicyAction::Truncate if context.transport != Transport::Udp => resolve(false),
-            PolicyAction::Truncate => Err(Full),
-            PolicyAction::NoName | PolicyAction::Drop => self.block(zone, blocked, name),
-            PolicyAction::Canary => self.block(zone, BlockedReply::NoName, name),
-            PolicyAction::NoData => self.block(zone, BlockedReply::NoData, name),
-            PolicyAction::Data(node) => self.replace(zone, node, name),
+            PolicyAction::Drop if is_question => Ok(Remaining::Drop(matched)),
+            PolicyAction::Canary => self.block(zone, matched, BlockedReply::NoName, name),
+            PolicyAction::NoData => self.block(zone, matched, BlockedReply::NoData, name),
+            PolicyAction::Data(node) => self.replace(zone, matched, node, name),
+            _ => self.block(zone, matched, blocked, name),
         }
     }
 

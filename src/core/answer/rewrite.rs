@@ -7,7 +7,7 @@ use super::message::{Full, Section};
 use super::name_buf::NameBuf;
 use super::policies::BlockedReply;
 use super::resolve::{Ending, NextStep, Remaining, Resolution, beside_cname};
-use crate::querylog::Modification;
+use crate::querylog::{Modification, PolicyMatch};
 use crate::zone::{NameEntry, RecordType, Zone};
 
 impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
@@ -15,6 +15,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     pub(super) fn replace(
         &mut self,
         zone: &'z Zone,
+        matched: PolicyMatch,
         node: NameEntry<'z>,
         name: &mut NameBuf<'q>,
     ) -> Result<Remaining, Full> {
@@ -23,7 +24,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             Some(next) => next,
             None => self.at_node(zone, node, name, None)?,
         };
-        let rewrite = Modification::Rewrite(zone.origin().clone());
+        let rewrite = Modification::Rewrite(matched);
         match next {
             NextStep::End(Ending::Answer(_)) => Ok(Remaining::Modified(rewrite)),
             NextStep::End(_) => self.deny_without_zone(name, None, self.max_ttl).map(|()| Remaining::Modified(rewrite)),
@@ -65,7 +66,13 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     }
 
     /// Answers about a blocked name.
-    pub(super) fn block(&mut self, zone: &'z Zone, reply: BlockedReply, name: &NameBuf<'q>) -> Result<Remaining, Full> {
+    pub(super) fn block(
+        &mut self,
+        zone: &'z Zone,
+        matched: PolicyMatch,
+        reply: BlockedReply,
+        name: &NameBuf<'q>,
+    ) -> Result<Remaining, Full> {
         // NXDOMAIN would also deny the local records of other types.
         let exists = || local_match(self.zones, self.state, self.context.server, name.lower(), self.rtype).exists;
         let reply = if reply == BlockedReply::NoName && exists() { BlockedReply::NoData } else { reply };
@@ -78,6 +85,6 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             }
             None => self.deny_without_zone(name, None, self.max_ttl)?,
         }
-        Ok(Remaining::Blocked(zone.origin().clone(), reply))
+        Ok(Remaining::Blocked(zone.origin().clone(), matched, reply))
     }
 }

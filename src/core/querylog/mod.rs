@@ -16,6 +16,7 @@ mod figures;
 mod modification;
 mod open_block;
 mod policy_hits;
+mod policy_match;
 mod sealed_block;
 pub mod search;
 mod top_counts;
@@ -28,6 +29,7 @@ pub use figures::{CacheCounts, FigureSum, Figures, NodeFigures, Traffic, Traffic
 pub use modification::Modification;
 pub use open_block::{NewQuery, OpenBlock};
 pub use policy_hits::{PolicyHits, add_policy_hits};
+pub use policy_match::{LoggedRule, PolicyMatch};
 pub use query::{
     AnswerSource, AskingClient, DROPPED, FoundQueries, GapCause, KeptQuery, KeptSpan, QueryGap, QuerySearch,
     WantedAnswers, WantedClients, WantedNames,

@@ -2,16 +2,16 @@
 
 use std::fmt;
 
+use super::policy_match::PolicyMatch;
 use super::query::AnswerSource;
-use crate::zone::Name;
 
 /// The feature that changed or replaced an answer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Modification {
     /// A local name or a local-only domain.
     LocalName,
-    /// A rewrite in this policy zone.
-    Rewrite(Name),
+    /// A rewrite by this rule.
+    Rewrite(PolicyMatch),
     /// DNS64 synthesized or removed records.
     Dns64,
     /// Rebinding protection withheld a private address.
@@ -47,14 +47,17 @@ const REWRITE: &str = "rewrite in ";
 impl Modification {
     /// Its stored form.
     pub fn source(&self) -> AnswerSource {
-        AnswerSource::Explained(self.to_string().into())
+        AnswerSource::Explained(match self {
+            Modification::Rewrite(matched) => [REWRITE, matched.stored()].concat().into(),
+            other => other.to_string().into(),
+        })
     }
 
     /// The modification that a logged query has, if any.
     pub fn of(source: &AnswerSource) -> Option<Modification> {
         let AnswerSource::Explained(text) = source else { return None };
         let known = LABELS.into_iter().find(|(_, label)| *label == &**text).map(|(modification, _)| modification);
-        known.or_else(|| text.strip_prefix(REWRITE)?.parse().ok().map(Modification::Rewrite))
+        known.or_else(|| Some(Modification::Rewrite(text.strip_prefix(REWRITE)?.into())))
     }
 }
 

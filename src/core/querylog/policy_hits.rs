@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 
 use super::block::{BlockContent, Column, Numbers, Times};
-use super::modification::Modification;
-use super::query::AnswerSource;
 
 /// The number of queries by the name of the policy zone.
 pub type PolicyHits = BTreeMap<String, u64>;
@@ -19,12 +17,9 @@ pub fn add_policy_hits(hits: &mut PolicyHits, block: &impl BlockContent, from_ms
         *of_kinds.get_mut(kind.get(row))? += count.get(row) as u64;
     }
     for (kind, count) in kinds.iter().zip(of_kinds).filter(|(_, count)| *count > 0) {
-        let zone = match (&kind.source, Modification::of(&kind.source)) {
-            (AnswerSource::Blocked(zone), _) => zone.to_string(),
-            (_, Some(Modification::Rewrite(zone))) => zone.to_string(),
-            _ => continue,
-        };
-        *hits.entry(zone).or_default() += count;
+        if let Some(matched) = kind.source.policy_match() {
+            *hits.entry(matched.zone().to_owned()).or_default() += count;
+        }
     }
     Some(())
 }

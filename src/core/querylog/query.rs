@@ -7,6 +7,8 @@ use std::sync::Arc;
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
+use super::modification::Modification;
+use super::policy_match::PolicyMatch;
 use crate::blocking::{POLICY_ZONE, group_of, list_of};
 use crate::net::HardwareAddress;
 use crate::zone::{Name, RecordType, ViewName};
@@ -32,12 +34,23 @@ pub enum AnswerSource {
     Cache,
     /// This upstream resolver.
     Upstream(Arc<str>),
-    /// This policy zone, which blocks the name.
-    Blocked(Arc<str>),
-    /// The query failed for this reason, or the answer has this [`super::Modification`].
+    /// This rule of a policy zone, which blocks the name.
+    Blocked(PolicyMatch),
+    /// The query failed for this reason, or the answer has this [`Modification`].
     Explained(Arc<str>),
     /// Like `Own`, for a client of this view.
     View(ViewName),
+}
+
+impl AnswerSource {
+    /// The rule that has blocked or rewritten the answer.
+    pub fn policy_match(&self) -> Option<PolicyMatch> {
+        match (self, Modification::of(self)) {
+            (AnswerSource::Blocked(matched), _) => Some(matched.clone()),
+            (_, Some(Modification::Rewrite(matched))) => Some(matched),
+            _ => None,
+        }
+    }
 }
 
 impl fmt::Display for AnswerSource {
@@ -47,13 +60,18 @@ impl fmt::Display for AnswerSource {
             AnswerSource::View(view) => write!(f, "view {view}"),
             AnswerSource::Cache => f.write_str("cache"),
             AnswerSource::Upstream(address) => write!(f, "{address}"),
-            AnswerSource::Explained(reason) => write!(f, "{reason}"),
-            AnswerSource::Blocked(zone) => match zone.parse::<Name>().map(|zone| (list_of(&zone), group_of(&zone))) {
-                Ok((Some(list), _)) => write!(f, "the list {list}"),
-                Ok((None, Some(group))) => write!(f, "the group {group}"),
-                _ if **zone == *POLICY_ZONE => f.write_str("a rule of the cluster"),
-                _ => write!(f, "the policy zone {zone}"),
+            AnswerSource::Explained(reason) => match Modification::of(self) {
+                Some(modification) => write!(f, "{modification}"),
+                None => write!(f, "{reason}"),
             },
+            AnswerSource::Blocked(zone) => {
+                match zone.zone().parse::<Name>().map(|zone| (list_of(&zone), group_of(&zone))) {
+                    Ok((Some(list), _)) => write!(f, "the list {list}"),
+                    Ok((None, Some(group))) => write!(f, "the group {group}"),
+                    _ if zone.zone() == POLICY_ZONE => f.write_str("a rule of the cluster"),
+                    _ => write!(f, "the policy zone {zone}"),
+                }
+            }
         }
     }
 }

@@ -1,7 +1,5 @@
 //! Tests of blocks and statistics against a simple row-based model, and of the stored and transmitted bytes.
 
-use std::sync::Arc;
-
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
@@ -292,7 +290,7 @@ fn the_sums_of_nodes_keep_the_most_frequent_values() {
 
 #[test]
 fn sources_get_their_familiar_names() {
-    let shown = |zone: &str| AnswerSource::Blocked(Arc::from(zone)).to_string();
+    let shown = |zone: &str| AnswerSource::Blocked(zone.into()).to_string();
     assert_eq!(shown("ads.list."), "the list ads");
     assert_eq!(shown("kids.group."), "the group kids");
     assert_eq!(shown("rpz."), "a rule of the cluster");
@@ -313,6 +311,12 @@ fn the_golden_blocks_and_figures() {
 
     let mut golden = Golden::stored("queries");
     golden.value("AnswerKind", &block.kinds().expect("it can be read")[0]);
+    let rule = LoggedRule {
+        subject: "*.ads.test",
+        hours: crate::blocking::Hours::of_label("2000-0700-sat"),
+        is_for_client: true,
+    };
+    golden.value("PolicyMatch", &PolicyMatch::new(&name("rpz."), Some(rule)));
     golden.value("BlockSpan", &block.span());
     golden.value("Figures", &figures);
     golden.value("CacheCounts", &cache[0]);

@@ -11,7 +11,7 @@ use domain::base::iana::Rcode;
 use serde::{Deserialize, Serialize};
 
 use super::member_search::DETAILS_LEVEL;
-use super::reasons::AnswerCause;
+use super::reasons::{AnswerCause, PastRule, rule_note};
 use super::state::{Ctx, QueryLogFeature};
 use super::traffic::{TrafficPart, intervals};
 use crate::admin::ApiError;
@@ -113,6 +113,9 @@ pub struct QueryLine {
     /// The same as data.
     #[serde(default)]
     pub cause: AnswerCause,
+    /// The rule of that time, if one has blocked or rewritten the answer. Entries from before release 0.3.0 have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rule: Option<PastRule>,
     /// Up to eight addresses of the answer to an A or AAAA query, sorted.
     #[serde(default)]
     pub addresses: Vec<IpAddr>,
@@ -190,8 +193,17 @@ pub struct FiguresReport {
 pub struct NameCount {
     /// The name or the type.
     pub name: String,
+    /// The same in Unicode, if it is an international name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unicode_name: Option<String>,
     /// The number of queries.
     pub queries: u64,
+}
+
+impl NameCount {
+    pub(super) fn new(name: String, queries: u64) -> NameCount {
+        NameCount { unicode_name: in_unicode(&name), name, queries }
+    }
 }
 
 /// The query count of a client.
@@ -303,7 +315,7 @@ pub(crate) async fn figures(
     }
     nodes.sort_by(|a, b| a.node.cmp(&b.node));
     let names = shared.devices.device_names(sum.clients.iter().filter_map(|(it, _)| it.address).collect()).await;
-    let name_count = |(name, queries): &(Name, u64)| NameCount { name: shown(name), queries: *queries };
+    let name_count = |(name, queries): &(Name, u64)| NameCount::new(shown(name), *queries);
     let client_count = |(client, queries): &(AskingClient, u64)| ClientCount {
         client: client.address,
         device: names.of(client).map(str::to_owned),
@@ -316,7 +328,7 @@ pub(crate) async fn figures(
         half_us: figures.took.within(0.5),
         most_us: figures.took.within(0.99),
     }));
-    let types = sum.types.iter().map(|(rtype, queries)| NameCount { name: rtype.to_string(), queries: *queries });
+    let types = sum.types.iter().map(|(rtype, queries)| NameCount::new(rtype.to_string(), *queries));
     upstreams.sort_by_key(|upstream| std::cmp::Reverse(upstream.asked));
     Ok(Json(FiguresReport {
         queries: sum.queries,
@@ -518,6 +530,7 @@ impl QueryLogFeature {
             },
             view: if let AnswerSource::View(view) = &query.source { Some(view.clone()) } else { None },
             cause: AnswerCause::of(&query),
+            rule: PastRule::of(&query),
             addresses: unpack_addresses(&query.addresses, query.rtype),
             why: self.why(&query),
             took_us: query.took_us,
@@ -533,13 +546,13 @@ impl QueryLogFeature {
         let PresentReason { why, is_resolved } =
             self.explain.reason_now(&query.name, query.rtype, self.devices.present_address(&query.client));
         let then = match &query.source {
-            AnswerSource::Blocked(_) if is_resolved => {
+            source @ AnswerSource::Blocked(matched) if is_resolved => {
                 return format!(
-                    "{} blocked it, or an alias that it leads to; `grapevine explain` shows the current result",
-                    query.source
+                    "{source}{} blocked it, or an alias that it leads to; `grapevine explain` shows the current result",
+                    rule_note(matched)
                 );
             }
-            AnswerSource::Blocked(_) => format!("{} blocked it", query.source),
+            source @ AnswerSource::Blocked(matched) => format!("{source}{} blocked it", rule_note(matched)),
             AnswerSource::Cache | AnswerSource::Upstream(_) if is_resolved => return why,
             AnswerSource::Cache | AnswerSource::Upstream(_) => "it was resolved".to_owned(),
             _ if query.rcode == Rcode::REFUSED.to_int() => "it was refused".to_owned(),

@@ -3,9 +3,9 @@
 use domain::base::iana::Rcode;
 use serde::{Deserialize, Serialize};
 
-use crate::blocking::{group_of, list_of};
+use crate::blocking::{Hours, Schedule, group_of, list_of};
 use crate::cluster_state::ZoneKind;
-use crate::querylog::{AnswerSource, KeptQuery, Modification};
+use crate::querylog::{AnswerSource, KeptQuery, LoggedRule, Modification, PolicyMatch};
 use crate::text::shell_word;
 use crate::zone::{Name, ViewName};
 
@@ -41,19 +41,46 @@ impl AnswerCause {
             (AnswerSource::View(view), _) => AnswerCause::Zone { view: Some(view.clone()) },
             (AnswerSource::Cache, _) => AnswerCause::Cache,
             (AnswerSource::Upstream(address), _) => AnswerCause::Upstream { address: address.to_string() },
-            (AnswerSource::Blocked(zone), _) => zone.parse().map_or(AnswerCause::Other, |it| Self::policy(it, false)),
-            (_, Some(Modification::Rewrite(zone))) => Self::policy(zone, true),
+            (AnswerSource::Blocked(matched), _) => Self::policy(matched, false),
+            (_, Some(Modification::Rewrite(matched))) => Self::policy(&matched, true),
             (AnswerSource::Explained(_), _) => AnswerCause::Other,
         }
     }
 
-    fn policy(zone: Name, is_rewrite: bool) -> AnswerCause {
+    fn policy(matched: &PolicyMatch, is_rewrite: bool) -> AnswerCause {
+        let Ok(zone) = matched.zone().parse::<Name>() else { return AnswerCause::Other };
         match list_of(&zone) {
             Some(list) => AnswerCause::List { list, is_rewrite },
             None if ZoneKind::of_name(&zone).is_managed() => AnswerCause::Rule { group: group_of(&zone), is_rewrite },
             None => AnswerCause::PolicyZone { zone, is_rewrite },
         }
     }
+}
+
+/// The rule that has blocked or rewritten an answer, as it was then.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct PastRule {
+    /// A name, a wildcard, or a regular expression between slashes.
+    pub rule: String,
+    /// Its schedule. `null` if always.
+    pub schedule: Option<Schedule>,
+    /// True if it was for the client's device, address or network.
+    pub is_for_client: bool,
+}
+
+impl PastRule {
+    pub(super) fn of(query: &KeptQuery) -> Option<PastRule> {
+        let matched = query.source.policy_match()?;
+        let LoggedRule { subject, hours, is_for_client } = matched.rule()?;
+        Some(PastRule { rule: subject.to_owned(), schedule: hours.map(Hours::to_schedule), is_for_client })
+    }
+}
+
+/// The rule in parentheses after a space, if it was logged.
+pub(super) fn rule_note(matched: &PolicyMatch) -> String {
+    let Some(LoggedRule { subject, hours, is_for_client }) = matched.rule() else { return String::new() };
+    let hours = hours.map(|hours| format!(" {hours}")).unwrap_or_default();
+    format!(" ({subject}{}{hours})", if is_for_client { " for this client" } else { "" })
 }
 
 /// The cause at the time of the query, with the setting or command that changes it.
@@ -63,9 +90,9 @@ pub(super) fn describe(modification: &Modification, name: &Name) -> String {
         Modification::LocalName => {
             "a local name or a local-only domain applied; `grapevine local list` shows them".into()
         }
-        Modification::Rewrite(zone) => {
-            let who = AnswerSource::Blocked(zone.to_string().into());
-            format!("{who} rewrote the name or a CNAME target; `grapevine explain {name}` shows the current rule")
+        Modification::Rewrite(matched) => {
+            let (who, rule) = (AnswerSource::Blocked(matched.clone()), rule_note(matched));
+            format!("{who}{rule} rewrote the name or a CNAME target; `grapevine explain {name}` shows the current rule")
         }
         Modification::Dns64 => "DNS64 (resolver.dns64) synthesized or filtered its records".into(),
         Modification::Rebinding => format!(

@@ -10,9 +10,9 @@ use tokio::time::Instant;
 
 use crate::answer::{Deferred, MAX_HOPS, Onward, OwnPart, Server, TargetAnswer, Trace, follow, local_match};
 use crate::cluster_state::ClusterSnapshot;
-use crate::querylog::{AnswerSource, Modification};
+use crate::querylog::{AnswerSource, Modification, PolicyMatch};
 use crate::resolver::{Answer, AnswerPart};
-use crate::zone::{Name, RecordType};
+use crate::zone::RecordType;
 
 /// The zones and policies at one moment.
 pub(super) struct OwnSources<'a> {
@@ -29,17 +29,12 @@ pub(super) struct OutsidePath<'q> {
     asked: Vec<Box<[u8]>>,
     /// The number of aliases so far.
     aliases: usize,
-    /// The policy zone that blocks the answer.
-    blocked_by: Option<Name>,
+    /// The rule that blocks the answer.
+    blocked_by: Option<PolicyMatch>,
     /// The local name or the rewrite that a CNAME target has.
     modification: Option<Modification>,
     /// The terms that the names so far have set.
     onward: Onward,
-}
-
-/// The source of an answer about a name that this policy zone blocks.
-pub(super) fn blocked_by(zone: &Name) -> AnswerSource {
-    AnswerSource::Blocked(zone.to_string().into())
 }
 
 impl<'q> OutsidePath<'q> {
@@ -70,9 +65,9 @@ impl<'q> OutsidePath<'q> {
         // The answer counts up to the first alias whose target has another source.
         for (alias, target) in answer.targets().enumerate() {
             match follow((sources.zones, sources.server, self.trace), question, target, self.onward.is_allowed) {
-                TargetAnswer::Blocked(zone, reply) => {
+                TargetAnswer::Blocked(zone, matched, reply) => {
                     let blocked = Answer::blocked(&zone, reply, question);
-                    self.blocked_by = Some(zone);
+                    self.blocked_by = Some(matched);
                     return self.end(blocked);
                 }
                 TargetAnswer::Own(part) if follows || is_local(&part) => {
@@ -160,7 +155,7 @@ impl<'q> OutsidePath<'q> {
             explained @ AnswerSource::Explained(_) => explained,
             other => question.modification.as_ref().or(self.modification.as_ref()).map_or(other, Modification::source),
         };
-        self.blocked_by.as_ref().map_or_else(source, blocked_by)
+        self.blocked_by.clone().map_or_else(source, AnswerSource::Blocked)
     }
 
     /// Adds an answer up to one of its aliases.

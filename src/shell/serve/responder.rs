@@ -18,7 +18,7 @@ use super::clients::Clients;
 use super::cookies::{CookieRoots, Current};
 use super::networks::Networks;
 use super::origin::AnswerOrigin;
-use super::outside::{OutsidePath, OwnSources, blocked_by};
+use super::outside::{OutsidePath, OwnSources};
 use super::query_log::{QueryLog, question};
 use super::rate_limit::{RateLimiter, is_large, with_small_buffer};
 use super::refused_networks::{RefusedNetworks, is_refusal};
@@ -33,7 +33,7 @@ use crate::host::{random, spawn_blocking, unix_time};
 use crate::metrics::{AnswerTable, Metrics};
 use crate::ports::{DeviceLookup, Published, PublishedZones};
 use crate::query_store::{QueryStore, QueryTap};
-use crate::querylog::{AnswerSource, Modification};
+use crate::querylog::{AnswerSource, Modification, PolicyMatch};
 use crate::replica::last_restore_ms;
 use crate::resolver::{Answer, Resolver};
 use crate::zone::{Name, Zone};
@@ -165,7 +165,7 @@ impl AnswerData {
     /// The source of an answer with this outcome.
     pub(super) fn source_of(&self, outcome: &Outcome, query: &[u8], sender: IpAddr) -> AnswerSource {
         match outcome {
-            Outcome::Blocked(zone) => blocked_by(zone),
+            Outcome::Blocked(matched) => AnswerSource::Blocked(matched.clone()),
             Outcome::Modified(modification) => match (modification, self.own_source(query, sender)) {
                 // A local name in a view is logged as that view's.
                 (Modification::LocalName, view @ AnswerSource::View(_)) => view,
@@ -407,8 +407,8 @@ impl Responder {
     ) -> Outcome {
         let outcome = self.look_up(now, query, context, response);
         match &outcome {
-            Outcome::Blocked(zone) => self.metrics.blocked.count(&zone.to_string()),
-            Outcome::Drop(Some(zone)) => self.note_drop(now, query, context.client, zone),
+            Outcome::Blocked(matched) => self.metrics.blocked.count(matched.zone()),
+            Outcome::Drop(Some(matched)) => self.note_drop(now, query, context.client, matched),
             _ => {}
         }
         if now.policy.resolver.is_some() && !context.may_resolve && is_refusal(response) {
@@ -436,8 +436,8 @@ impl Responder {
 
     /// Counts and keeps a query that a policy zone drops.
     #[cold]
-    fn note_drop(&self, now: &AnswerData, query: &[u8], client: IpAddr, zone: &Name) {
-        let origin = AnswerOrigin::new(now, query, client, blocked_by(zone), None);
+    fn note_drop(&self, now: &AnswerData, query: &[u8], client: IpAddr, matched: &PolicyMatch) {
+        let origin = AnswerOrigin::new(now, query, client, AnswerSource::Blocked(matched.clone()), None);
         self.note_blocked(&origin.source);
         if let Some(mut batch) = self.other_queries.as_ref().and_then(|tap| tap.begin()) {
             origin.note(query, &mut batch);
@@ -446,8 +446,8 @@ impl Responder {
 
     /// Counts an answer that a policy zone blocks.
     fn note_blocked(&self, source: &AnswerSource) {
-        if let AnswerSource::Blocked(zone) = source {
-            self.metrics.blocked.count(zone);
+        if let AnswerSource::Blocked(matched) = source {
+            self.metrics.blocked.count(matched.zone());
         }
     }
 

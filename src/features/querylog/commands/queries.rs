@@ -171,6 +171,11 @@ fn client(line: &QueryLine) -> String {
     line.device.clone().or_else(|| Some(line.client?.to_string())).unwrap_or_else(|| "-".to_owned())
 }
 
+/// The name as users write it.
+fn name(line: &QueryLine) -> String {
+    line.unicode_name.as_ref().unwrap_or(&line.name).clone()
+}
+
 /// The answer in one word.
 fn answer(line: &QueryLine) -> &str {
     if line.from == "blocked" { "blocked" } else { &line.rcode }
@@ -199,7 +204,7 @@ fn render(lines: &[QueryLine], with_reasons: bool) -> String {
         table.row([
             times.show(line.at_ms),
             client(line),
-            line.unicode_name.as_ref().unwrap_or(&line.name).clone(),
+            name(line),
             line.rtype.clone(),
             answer(line).to_owned(),
             source(line),
@@ -219,7 +224,7 @@ fn render(lines: &[QueryLine], with_reasons: bool) -> String {
 fn follow_line(line: &QueryLine, with_reason: bool) -> String {
     let time = ClockTimes::since(line.at_ms).show(line.at_ms);
     let (client, answer, source) = (client(line), answer(line), source(line));
-    let QueryLine { name, rtype, node, .. } = line;
+    let (name, QueryLine { rtype, node, .. }) = (name(line), line);
     let why = if with_reason { reason(line) } else { String::new() };
     format!("{time}  {client:<20}  {name:<32}  {rtype:<5}  {answer:<8}  {source}  {node}\n{why}")
 }
@@ -232,7 +237,7 @@ const CSV_COLUMNS: [CsvColumn; 12] = [
     ("count", |line| line.count.to_string()),
     ("client", |line| line.client.map(|client| client.to_string()).unwrap_or_default()),
     ("device", |line| line.device.clone().unwrap_or_default()),
-    ("name", |line| line.name.clone()),
+    ("name", name),
     ("type", |line| line.rtype.clone()),
     ("answer", |line| line.rcode.clone()),
     ("from", |line| line.from.clone()),

@@ -66,7 +66,7 @@ pub(crate) fn render(report: &FiguresReport, time: &str) -> String {
         if is_long { name.chars().take(MAX_NAME - 1).chain(['…']).collect() } else { name.to_owned() }
     };
     let names = |counts: &[crate::features::querylog::handlers::NameCount]| -> Vec<(String, u64)> {
-        counts.iter().map(|count| (short(&count.name), count.queries)).collect()
+        counts.iter().map(|count| (short(count.unicode_name.as_ref().unwrap_or(&count.name)), count.queries)).collect()
     };
     let clients = report.clients.iter().map(|client| {
         let address = || client.client.map_or("-".to_owned(), |client| client.to_string());
@@ -111,7 +111,7 @@ mod tests {
 
     #[test]
     fn figures_are_three_lists_side_by_side() {
-        let name = |name: &str, queries| NameCount { name: name.to_owned(), queries };
+        let name = |name: &str, queries| NameCount::new(name.to_owned(), queries);
         let client = |device: Option<&str>, queries| ClientCount {
             client: "192.0.2.17".parse().ok(),
             device: device.map(str::to_owned),

@@ -11,7 +11,7 @@ import { authorOf, ofRule, scopeText } from "./phrases.js";
 import { may } from "./roles.js";
 import { save } from "./save.js";
 
-/** @import { BlockingReport, ExplainReport, NamesFor, QueryLine, SettingsReport, StepRule, ZoneChange } from "./types" */
+/** @import { BlockingReport, ExplainReport, NamesFor, PastRule, QueryLine, SettingsReport, StepRule, ZoneChange } from "./types" */
 
 /** @typedef {Awaited<ReturnType<typeof explainQuery>>} Explanation */
 
@@ -59,6 +59,9 @@ export async function explainQuery(query) {
   };
 }
 
+/** @param {PastRule | StepRule} rule */
+const ruleText = ({ rule, schedule }) => [code(plain(rule)), schedule && `, ${scheduleText(schedule)}`];
+
 /** @param {Explanation} explanation @param {StepRule} rule */
 function precedence({ client, group, step, query }, rule) {
   const titles = [
@@ -69,8 +72,7 @@ function precedence({ client, group, step, query }, rule) {
   ];
   const [target, edit] = [plain(step?.name ?? ""), step?.records[0]?.edit];
   const match = small(
-    code(plain(rule.rule)),
-    rule.schedule && `, ${scheduleText(rule.schedule)}`,
+    ruleText(rule),
     target !== query.name && ` matches the CNAME target ${target}`,
     edit && !rule.list && ` · ${authorOf(edit)}, ${moment(edit.made_ms)}`,
   );
@@ -88,13 +90,14 @@ function precedence({ client, group, step, query }, rule) {
 }
 
 /** What decided the answer, as the log has it. @param {QueryLine} query */
-function loggedCause({ cause, source }) {
+function loggedCause({ cause, rule, source }) {
   const verb = "is_rewrite" in cause && cause.is_rewrite ? "Rewritten" : "Blocked";
   switch (cause.kind) {
     case "list":
       return `${verb} by the list ${cause.list}`;
     case "rule":
-      return `${verb} by ${cause.group ? `a rule for group ${cause.group}` : "a custom rule"}`;
+      if (cause.group) return `${verb} by a rule for group ${cause.group}`;
+      return `${verb} by ${!rule ? "a custom rule" : `a rule for ${rule.is_for_client ? "this client" : "all clients"}`}`;
     case "policy_zone":
       return `${verb} by the policy zone ${plain(cause.zone)}`;
     case "refusal":
@@ -127,7 +130,10 @@ function reason(explanation) {
   const rule = step?.rule;
   const logged = `${client ?? "The client"} got ${query.addresses.join(", ") || query.rcode}.`;
   const lookUp = button("Query all nodes", () => lookUpName(query), { style: "small" });
-  const then = [html("h3", {}, `${loggedCause(query)} at ${clockWithSeconds(query.at_ms)}`), paragraph(logged)];
+  const then = [
+    html("h3", {}, `${loggedCause(query)} at ${clockWithSeconds(query.at_ms)}`),
+    paragraph(query.rule && ["The rule was ", ruleText(query.rule), ". "], logged),
+  ];
   if (!client)
     return html(
       "section",
@@ -220,7 +226,7 @@ function actions(explanation, choice) {
   return html(
     "section",
     {},
-    html("h3", {}, `${verb} ${name}`),
+    html("h3", {}, `${verb} ${(name === query.name && query.unicode_name) || name}`),
     paragraph("Includes its subdomains."),
     stacked(
       domain !== query.name &&

@@ -209,11 +209,11 @@ export function rankings({ names, blocked_names, clients }, last, limit) {
   const ranking = (title, entries, key, answers) => {
     const items = entries
       .slice(0, limit)
-      .map(({ name, queries }) =>
+      .map(({ name, unicode_name, queries }) =>
         html(
           "li",
           { "data-key": name },
-          link(name || "Anonymous", `#queries${queryString({ [key]: name, answers, last })}`, "clip"),
+          link(unicode_name ?? (name || "Anonymous"), `#queries${queryString({ [key]: name, answers, last })}`, "clip"),
           html("span", { class: "number soft" }, count(queries)),
           html("i", { style: `--share:${percent(queries, entries[0].queries)}%` }),
         ),
