@@ -203,9 +203,14 @@ impl SettingsFollower {
         new.extend(
             NEEDED_BY_UPSTREAMS.iter().filter_map(|key| Some(((*key).to_owned(), to_use.values.get(*key)?.clone()))),
         );
+        let is_of_cluster = |config: &Config| {
+            config
+                .shared_values()
+                .any(|(it, _, place)| it.key == UPSTREAMS && matches!(place, SettingPlace::Cluster(_)))
+        };
         let resolver = match config.with_cluster(&new) {
-            Ok((new, refused)) if !refused.contains_key(UPSTREAMS) => new.resolver,
-            // The reason comes when the values are used.
+            Ok((new, refused)) if !refused.contains_key(UPSTREAMS) && is_of_cluster(&new) => new.resolver,
+            // The reason comes when the values are used. A node that overrides them has nothing to test.
             _ => return to_use,
         };
         let Some(resolver) = resolver.filter(|resolver| !resolver.upstreams.is_empty()) else { return to_use };

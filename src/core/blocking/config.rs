@@ -131,6 +131,11 @@ impl Blocking {
         self.devices.binary_search_by(|device| device.name[..].cmp(name)).ok().map(|index| &self.devices[index])
     }
 
+    /// Whether a client is a name that no device has.
+    pub fn is_unknown_device(&self, client: &GroupMember) -> bool {
+        matches!(client, GroupMember::Device(name) if self.device(name).is_none())
+    }
+
     /// The addresses that a member of a group stands for. A device with a name can have several.
     pub fn marks_of(&self, member: &GroupMember) -> Vec<GroupMember> {
         match member {
@@ -190,7 +195,7 @@ impl Blocking {
             let Some(zone) = group_origin(name) else { continue };
             let (mut clients, ignore) = (Vec::new(), |why| rows.ignore(PolicyRecord::Group(name), why));
             for client in &row.clients {
-                if matches!(client, GroupMember::Device(device) if self.device(device).is_none()) {
+                if self.is_unknown_device(client) {
                     self.ignored
                         .push(IgnoredRecord { lacks_device: true, ..ignore(format!("there is no device {client}")) });
                     continue;

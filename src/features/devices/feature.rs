@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::holders::{HolderJob, NamedAddresses};
+use super::holders::HolderJob;
 use super::leases::follow_leases;
 use super::neighbour_table::follow_neighbours;
 use super::sharing::{ListEnds, ShareEnds};
@@ -55,14 +55,14 @@ impl Feature for DevicesFeature {
         }
         Some(Box::pin(async {
             // After a failure, the job tries again and reports it.
-            let _ = self.note_holders(&mut NamedAddresses::default()).await;
+            let _ = self.note_holders().await;
             Vec::new()
         }))
     }
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {
         let zones = self.cluster.zones.load();
-        let is_missing = |it: &GroupMember| matches!(it, GroupMember::Device(name) if zones.state().blocking().device(name).is_none());
+        let is_missing = |it: &GroupMember| zones.state().blocking().is_unknown_device(it);
         if self.unlogged.borrow().iter().any(is_missing) {
             let text = "queries.ignore-clients has a name that no device has; see `grapevine device list`";
             notices.push(Problem::Devices.says(text.to_owned()));

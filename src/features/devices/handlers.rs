@@ -260,10 +260,7 @@ impl DevicesFeature {
         let has = |member: &GroupMember| present.is_some_and(|group| group.has(member));
         let read = |text: &String| {
             let member = read_client(text)?;
-            let is_single = match &member {
-                GroupMember::Device(name) => zones.state().blocking().device(name).is_none(),
-                other => other.is_single(),
-            };
+            let is_single = member.is_single() || zones.state().blocking().is_unknown_device(&member);
             if has(&member) || !is_single {
                 return Ok(member);
             }

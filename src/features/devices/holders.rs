@@ -28,15 +28,15 @@ const PAUSE_AFTER_CHANGE: Duration = Duration::from_secs(2);
 pub(super) struct HolderJob(pub(super) Arc<DevicesFeature>);
 
 /// The addresses that groups, named devices and rules name, with the versions of the catalog and of `rpz` that they are from.
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub(super) struct NamedAddresses {
     versions: [Option<[u8; 8]>; 2],
-    addresses: Arc<[IpAddr]>,
+    addresses: Vec<IpAddr>,
 }
 
 impl Job for HolderJob {
     type Key = ();
-    type State = NamedAddresses;
+    type State = ();
     type Error = CommandFailed;
     const NAME: &'static str = "record of device addresses";
 
@@ -48,9 +48,9 @@ impl Job for HolderJob {
         Owner::hashed(&"holders")
     }
 
-    async fn run(&self, (): &(), named: &mut NamedAddresses) -> Result<Duration, CommandFailed> {
+    async fn run(&self, (): &(), (): &mut ()) -> Result<Duration, CommandFailed> {
         let began = Instant::now();
-        let has_changed = self.0.note_holders(named).await?;
+        let has_changed = self.0.note_holders().await?;
         Ok(if has_changed { PAUSE_AFTER_CHANGE } else { pause_after(began.elapsed(), PAUSE) })
     }
 }
@@ -72,7 +72,9 @@ impl NamedAddresses {
 
 impl DevicesFeature {
     /// Makes the notes equal to the devices that this node knows. Returns whether they have changed.
-    pub(super) async fn note_holders(&self, named: &mut NamedAddresses) -> Result<bool, CommandFailed> {
+    pub(super) async fn note_holders(&self) -> Result<bool, CommandFailed> {
+        // The job and a client's change take turns, so that only one of them writes a note.
+        let mut named = self.named.lock().await;
         let zones = Arc::clone(&self.cluster.zones.load());
         named.update(&zones);
         let notes = BTreeSet::from_iter(catalog_notes(&zones, NoteKind::Holder));

@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use ipnet::IpNet;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 
+use super::holders::NamedAddresses;
 use super::known_devices::KnownDevices;
 use crate::blocking::GroupMember;
 use crate::cluster::{Cluster, Component, Parts};
@@ -24,6 +25,7 @@ pub(crate) struct DevicesFeature {
     pub(super) unlogged: watch::Sender<Vec<GroupMember>>,
     /// The setting `devices.forwarders`.
     pub(super) forwarders: watch::Sender<Vec<IpNet>>,
+    pub(super) named: Mutex<NamedAddresses>,
 }
 
 pub(super) type Ctx = State<Arc<DevicesFeature>>;
@@ -38,6 +40,7 @@ impl Component for DevicesFeature {
             leases: Default::default(),
             unlogged: Default::default(),
             forwarders: Default::default(),
+            named: Default::default(),
         }
     }
 }

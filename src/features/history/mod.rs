@@ -11,6 +11,7 @@ mod reports;
 mod state;
 pub(crate) mod tables;
 pub(crate) mod undo;
+mod undone;
 
 pub(crate) use change_set::COMMIT_SET;
 pub use change_set::{ChangeSet, DeclareOne, EditOne, NamesFor, OneChange};
@@ -22,3 +23,4 @@ pub(crate) use reports::CHANGES;
 pub use reports::{ConflictsReport, DiffReport, Dropped, LogReport, RollbackReport, VersionReport, ZoneChange};
 pub(crate) use state::HistoryFeature;
 pub use undo::routes::{RestoredZone, UndoDecision, UndoRequest, UndoneChange};
+pub(crate) use undone::UndoneChanges;

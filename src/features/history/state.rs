@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use tokio::sync::Mutex;
 
+use super::undone::UndoIndex;
 use crate::cluster::{Cluster, Component, Parts, Permissions};
 use crate::encryption::KeySealer;
 use crate::features::access::AccessFeature;
@@ -25,6 +27,7 @@ pub(crate) struct HistoryFeature {
     pub(super) dnssec: Arc<DnssecFeature>,
     pub(super) views: Arc<ViewsFeature>,
     pub(super) settings: Arc<SettingsFeature>,
+    pub(super) undos: Mutex<UndoIndex>,
 }
 
 pub(super) type Ctx = State<Arc<HistoryFeature>>;
@@ -44,6 +47,7 @@ impl Component for HistoryFeature {
 
             views: parts.component(),
             settings: parts.component(),
+            undos: Mutex::default(),
         }
     }
 }

@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use super::change::ChangeSetting;
 use super::state::SettingsFeature;
 use crate::admin::ApiError;
-use crate::settings::{ValueSource, elements, list};
+use crate::settings::{NodeSetting, ValueSource, elements, list};
 use crate::tables::OrderedSet;
 
 /// A requested value of a setting, with the values that it is based on. Concurrent changes by others are then neither
@@ -68,22 +68,24 @@ impl SettingsFeature {
             return Err(unprocessable("a request has a whole value, or elements to add and to remove"));
         }
         let (added, removed) = (self.parse_elements(key, add)?, self.parse_elements(key, remove)?);
-        let elements_of = |value: &Option<String>| elements(value.as_deref()).into_iter().flatten().collect();
+        let elements_of =
+            |value: &Option<String>| OrderedSet::from_iter(elements(value.as_deref()).unwrap_or_default());
         let mut present: OrderedSet<String> = match draft.value {
             DraftValue::Elements(present) => present,
             DraftValue::Words(Some(words)) => self.parse_elements(key, &words)?.into_iter().collect(),
             DraftValue::Words(None) => elements_of(&draft.default),
             DraftValue::Unchanged => {
-                // Without a value of the cluster, the node's own is changed.
-                let own = self.settings.own();
-                let own = own.iter().find(|own| own.key == *key && own.source == ValueSource::Node);
-                let own = own.map_or(&draft.default, |own| &own.value);
-                draft.used = draft.before.as_ref().or(own.as_ref()).cloned();
+                draft.used = draft.before.clone().or_else(|| draft.default.clone());
                 elements_of(&draft.used)
             }
         };
         if let Some(unknown) = removed.iter().find(|element| !present.contains(element)) {
-            let message = format!("{unknown} is not in {key}; `grapevine settings list` shows its value");
+            let own = self.settings.own();
+            let has_it = |own: &&NodeSetting| own.key == *key && elements_of(&own.value).contains(unknown);
+            let message = match own.iter().filter(|own| own.source == ValueSource::Node).find(has_it) {
+                Some(own) => format!("{unknown} is not in the cluster's {key}; this node has it from {}", own.place),
+                None => format!("{unknown} is not in {key}; `grapevine settings list` shows its value"),
+            };
             return Err(ApiError::new(StatusCode::NOT_FOUND, message));
         }
         for element in &removed {

@@ -1,6 +1,5 @@
 //! Streams the cluster's state to open web consoles as server-sent events. All streams share the snapshots.
 
-use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::future::ready;
 use std::sync::Arc;
@@ -22,11 +21,11 @@ use crate::admin::{ApiError, Caller};
 use crate::blocking::{group_of, list_of};
 use crate::cluster::{Overview, Refresh, shown_held};
 use crate::features::blocking::PauseReport;
-use crate::features::history::ZoneChange;
+use crate::features::history::{UndoneChanges, ZoneChange};
 use crate::host::wall_ms;
 use crate::membership::MemberEvent;
 use crate::node::{MemberStatus, Node, ZoneStatus};
-use crate::replica::{ChangeKey, ChangeKind, HistoryEntry, change_key};
+use crate::replica::{ChangeKind, HistoryEntry};
 use crate::working_copy::HeldOn;
 
 /// The minimum interval between two snapshots.
@@ -118,24 +117,6 @@ impl ChangesQuery {
     }
 }
 
-/// How many entries before a page are searched for undos of its changes. Otherwise paging would take quadratic time.
-const UNDO_DISTANCE: u64 = 500;
-
-/// The changes that the entries so far have undone.
-#[derive(Default)]
-struct UndoneChanges(BTreeSet<ChangeKey>);
-
-impl UndoneChanges {
-    /// Takes the next older entry, and returns whether it is undone. An undo that was undone cancels nothing.
-    fn visit(&mut self, entry: &HistoryEntry) -> bool {
-        let is_undone = entry.change_id().is_some_and(|id| self.0.contains(&change_key(id)));
-        if !is_undone && entry.kind() == Some(ChangeKind::Undo) {
-            self.0.extend(entry.cause.made().and_then(|made| made.source.undoes()));
-        }
-        is_undone
-    }
-}
-
 /// The changes of all zones, the newest first.
 pub(crate) async fn changes(
     State(shared): Ctx,
@@ -144,16 +125,10 @@ pub(crate) async fn changes(
 ) -> Result<Json<Vec<ZoneChange>>, ApiError> {
     let limit = query.limit.unwrap_or(DEFAULT_CHANGES).min(MAX_CHANGES);
     let (mut found, mut before) = (Vec::new(), query.before);
-    let mut undone = UndoneChanges::default();
-    if let Some(before) = before {
-        let visit = |number, entry: HistoryEntry| {
-            if number >= before {
-                undone.visit(&entry);
-            }
-            (number <= before).then_some(())
-        };
-        shared.cluster.search_history(None, before.checked_add(UNDO_DISTANCE), visit).await?;
-    }
+    let mut undone = match before {
+        Some(before) => shared.history.undone_from(before).await?,
+        None => UndoneChanges::default(),
+    };
     loop {
         let count = if query.is_any() { limit } else { MAX_CHANGES };
         let page = shared.changes(count, before, &mut undone).await?;

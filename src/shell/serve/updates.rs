@@ -172,7 +172,7 @@ impl Updates {
     fn is_news(&self, refusal: String) -> bool {
         let (mut refused, now) = (self.refused.lock(), Instant::now());
         refused.retain(|_, last| now.duration_since(*last) < LOG_AGAIN);
-        refused.len() < MAX_REFUSALS && refused.insert(refusal, now).is_none()
+        refused.len() < MAX_REFUSALS && !refused.contains_key(&refusal) && refused.insert(refusal, now).is_none()
     }
 
     /// Takes a notification that a zone has changed (RFC 1996 §4): from its primaries, and from others that a rule allows.

@@ -1,5 +1,7 @@
 //! Messages and exit codes report the cause of a failure, and only what is true.
 
+use std::time::Duration;
+
 use grapevine::cli::Exit;
 
 use super::fixture::*;
@@ -76,4 +78,24 @@ fn the_log_has_the_cause_of_a_refused_update() {
         node.exchange("192.0.2.7", &[Message::update(zone, true, &format!("pc.{zone}"), "A", "192.0.2.9")]);
         assert!(node.log().contains(&format!("an update was refused: {cause}")), "{}", node.log());
     }
+
+    // Refusals of all kinds share one limit: each is logged once a minute, and a missing rule has only its own entry.
+    let entries = || ["an update was refused", "a request was refused"].map(|it| node.log().matches(it).count());
+    let repeat = || {
+        for zone in ["shop.test.", "typo.test.", "example.test."] {
+            node.exchange("192.0.2.7", &[Message::update(zone, true, &format!("pc.{zone}"), "A", "192.0.2.9")]);
+        }
+    };
+    repeat();
+    let before = entries();
+    assert_eq!(before[0], 2, "{}", node.log());
+    assert!(before[1] > 0, "{}", node.log());
+    for _ in 0..3 {
+        cluster.scene.world.run_for(Duration::from_secs(15));
+        repeat();
+        assert_eq!(entries(), before);
+    }
+    cluster.scene.world.run_for(Duration::from_secs(20));
+    repeat();
+    assert_eq!(entries(), before.map(|count| 2 * count), "a client that keeps trying is logged again");
 }

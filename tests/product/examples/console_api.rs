@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::fixture::*;
-use crate::world::Node;
+use crate::world::{Node, UPSTREAM};
 
 const KID: &str = "127.0.0.2";
 const OTHER: &str = "127.0.0.3";
@@ -84,7 +84,7 @@ fn a_pause_can_leave_the_groups_alone() {
 fn the_query_log_tells_the_reason_of_that_time_from_the_present_one() {
     let cluster = resolver();
     let node = &cluster.nodes[0];
-    node.run_all("settings set queries.keep 1d\nblock shop.example");
+    node.run_all("settings set queries.keep 1d\nblock shop.example --from 00:00 --to 23:59");
     assert!(node.blocks(KID, "xn--bcher-kva.shop.example", &[]));
     node.query("www.example.test.", "A");
     node.run_all("unblock shop.example\nallow shop.example");
@@ -95,9 +95,50 @@ fn the_query_log_tells_the_reason_of_that_time_from_the_present_one() {
         })
     };
     let blocked = found("--blocked");
-    assert!(word(&blocked["why"]).starts_with("a rule of the cluster blocked it; now, "), "{blocked}");
+    let then = "a rule of the cluster (*.shop.example from 00:00 to 23:59) blocked it; now, ";
+    assert!(word(&blocked["why"]).starts_with(then), "{blocked}");
+    assert_eq!(
+        (&blocked["rule"]["rule"], &blocked["rule"]["schedule"]["to"]),
+        (&json!("*.shop.example"), &json!("23:59"))
+    );
+    assert!(node.run("query list --csv").contains("\"bücher.shop.example\""));
     assert_eq!(blocked["unicode_name"], "bücher.shop.example");
     assert_eq!(found("--answered")["name"], "www.example.test");
+}
+
+#[test]
+fn other_nodes_show_the_logged_rule_without_the_address_of_an_anonymous_client() {
+    let cluster = Cluster::start_each(2, |_| forwarding());
+    cluster.await_level();
+    let [node, other] = [0, 1].map(|index| &cluster.nodes[index]);
+    node.run_all(&format!(
+        "settings set queries.keep 1d\nsettings set queries.addresses none --yes\nblock shop.example --device {KID}
+        record add rpz 32.3.0.0.127.rpz-client-ip CNAME .\nrecord add rpz tv.example A 192.0.2.1"
+    ));
+    for (client, name) in [(KID, "shop.example."), (OTHER, "news.example."), (KID, "tv.example.")] {
+        node.ask(client, name, "A");
+    }
+    wait_for("the rules", || {
+        let report = json_of(other, "query list --json");
+        let rule = |query: &Value| format!("{} {}", word(&query["rule"]["rule"]), query["rule"]["is_for_client"]);
+        let mut rules = Vec::from_iter(report["queries"].as_array().expect("a list").iter().map(rule));
+        rules.sort();
+        assert!(!report.to_string().contains(KID) && !report.to_string().contains("0.127"), "{report}");
+        if rules == ["* true", "shop.example true", "tv.example false"] { Ok(()) } else { Err(rules) }
+    });
+}
+
+#[test]
+fn an_added_element_does_not_copy_the_value_of_the_node_to_the_cluster() {
+    // The node's own upstream does not respond, which must not hide that it overrides the cluster's.
+    let cluster = Cluster::start_each(1, |_| "resolver.upstreams = ['198.51.100.77']".to_owned());
+    let node = &cluster.nodes[0];
+    let said = node.run(&format!("settings add resolver.upstreams {UPSTREAM} --yes"));
+    assert!(said.contains("node1 uses") && said.contains("grapevine.toml"), "{said}");
+    let stored = word(&json_of(node, "settings log --json")[0]["value"]);
+    assert!(stored.contains(UPSTREAM) && !stored.contains(','), "{stored}");
+    let said = node.ctl(&["settings", "remove", "resolver.upstreams", "198.51.100.77"]).said();
+    assert!(said.contains("grapevine.toml"), "{said}");
 }
 
 #[test]
@@ -116,6 +157,29 @@ fn a_change_is_marked_as_undone_until_its_undo_is_undone() {
         node.run("undo");
         assert_eq!(is_undone(), expected);
     }
+}
+
+#[test]
+fn pages_of_changes_are_bounded_and_know_of_distant_undos() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let add = |index: usize| node.run(&format!("record add example.test n{index} A 192.0.2.9"));
+    let page = |query: &str| node.get(&format!("/v1/changes?{query}")).as_array().expect("a list").clone();
+    let undo = |change: &Value| node.run(&format!("undo --id {}", word(&change["id"])));
+    (0..520).for_each(|index| drop(add(index)));
+    let newest = page("limit=100000");
+    assert_eq!(newest.len(), 500);
+    let older = page(&format!("limit=20&before={}", newest[499]["number"]));
+    assert!(older[0]["changes"].to_string().contains("n19.") && older[19]["changes"].to_string().contains("n0."));
+
+    let is_undone = |at: usize| page(&format!("limit=1&before={}", older[at - 1]["number"]))[0]["is_undone"] == true;
+    undo(&older[5]);
+    assert_eq!([is_undone(5), is_undone(6)], [true, false]);
+    let first_undo = page("limit=1").remove(0);
+    undo(&older[15]);
+    assert_eq!([is_undone(15), is_undone(5)], [true, true]);
+    undo(&first_undo);
+    assert_eq!([is_undone(15), is_undone(5)], [true, false]);
 }
 
 #[test]
