@@ -28,6 +28,7 @@ fn pasted_records_and_zones_are_read_as_their_source_means_them() {
     browser.select("Type", "TXT");
     for (name, text) in [
         ("a", r#"( "v=DKIM1; k=rsa; " "p=MIIB" )"#),
+        ("c", r#"v=DKIM1; k=rsa; " "p=MIIB"#),
         ("b", r#"b IN TXT ( "v=DKIM1; k=rsa; "   "p=MIIB" )  ; ----- DKIM key b for example.test"#),
     ] {
         browser.submit(&[("Name", name), ("Text", text)], "Add record");
@@ -36,6 +37,8 @@ fn pasted_records_and_zones_are_read_as_their_source_means_them() {
     browser.select("Type", "MX");
     browser.submit(&[("Name", "shop"), ("Mail server", "20 mail.example.net")], "Add record");
     keep(&browser, "the mail server", || answer(node, "shop.example.test MX") == "20 mail.example.net.");
+
+    visit(&browser, "history", "A 192.0.2.7; new TTL");
 
     visit(&browser, "zones", "Import");
     browser.press("Import");
@@ -55,7 +58,9 @@ fn useless_input_is_converted_or_refused_and_errors_offer_an_action() {
     let browser = logged_in(node, "admin", "users");
     browser.press("Add token");
     browser.select("Role", "Edit zones and blocking");
-    browser.submit(&[("Name", "ci"), ("Only in these zones", "https://example.test/")], "Create token");
+    browser.submit(&[("Name", "ci"), ("Only in these zones", "192.168.1.0/24")], "Create token");
+    browser.await_text("dialog", "is not a zone");
+    browser.submit(&[("Only in these zones", "https://example.test/")], "Create token");
     browser.press("Close");
     browser.await_text("API tokens", "(only example.test)");
 
@@ -71,6 +76,7 @@ fn useless_input_is_converted_or_refused_and_errors_offer_an_action() {
     browser.press("Add upstream");
     browser.keys(&format!("{upstream}{ENTER}"));
     browser.await_text("toast", "Saved Upstream servers");
+    browser.await_text("toast", "from the flag --upstream");
     let stored = value(node, "resolver.upstreams");
     assert!(stored.contains(&upstream) && !stored.contains(','), "{stored}");
 
@@ -103,16 +109,22 @@ fn an_import_shows_what_it_replaces_first_and_its_undo_names_all_parts() {
     command(node, "local add nas.lan A 10.0.0.1");
     let browser = logged_in(node, "admin", "settings/backup");
     browser.await_text("main", "Migration");
-    drop_file(&browser, "dnsmasq.conf", "host-record=nas.lan,10.0.0.9\nhost-record=ads.example,0.0.0.0\n");
+    browser.resize(1280, 300);
+    drop_file(&browser, "dnsmasq.conf", "no-hosts\nhost-record=nas.lan,10.0.0.9\nhost-record=ads.example,0.0.0.0\n");
     browser.await_text("dialog", "Added local name nas.lan A 10.0.0.9");
     let first = word(&browser.script("return document.querySelector('dialog tbody tr').innerText"));
     assert!(first.starts_with("Replaced") && first.contains("nas.lan A 10.0.0.1"), "{first}");
+    let scrolled =
+        "const it = document.querySelector('dialog'); return [it.scrollHeight > it.clientHeight, it.scrollTop]";
+    assert_eq!(browser.script(scrolled), serde_json::json!([true, 0]), "a long preview opens at its top");
+    browser.resize(1280, 900);
     browser.press("Import");
     keep(&browser, "the import", || answer(node, "nas.lan") == "10.0.0.9");
 
     command(node, "record add imported exact.example CNAME .");
     assert!(is_blocked(node, CLIENT, "exact.example") || answer(node, "ads.example") == "0.0.0.0");
-    visit(&browser, "blocking", "exact.example");
+    browser.fill("Search", "exact.example");
+    browser.navigate(|| browser.click("option", "Ruleexact.example"));
     browser.press("Remove exact.example for all clients, imported");
     undo(&browser, "the removal", || !node.told(&["zone", "show", "imported"]).contains("exact.example"));
 
@@ -141,6 +153,7 @@ fn a_logged_query_keeps_the_rule_of_its_time_and_is_exported_as_the_command_prin
     for text in [
         "bücher.shop.example",
         "Blocked by a rule for group kids at",
+        "The rule was *.shop.example.",
         "Since then: Removed the rule for shop.example, group kids",
         "Now: blocked by a rule for all clients",
     ] {
@@ -150,10 +163,14 @@ fn a_logged_query_keeps_the_rule_of_its_time_and_is_exported_as_the_command_prin
     browser.download_to(&cluster.scene.path(""));
     browser.press("Export CSV");
     let printed = node.told(&["query", "list", "--csv", "--client", CLIENT]);
+    assert!(printed.contains("bücher.shop.example"), "{printed}");
     wait_for("the same file", || {
         let file = std::fs::read_to_string(cluster.scene.path("queries.csv")).unwrap_or_default();
         if file == printed { Ok(()) } else { Err((file, &printed)) }
     });
+    browser.click("switch", "Top lists");
+    browser.await_text("Top domains", "bücher.shop.example");
+    browser.click("switch", "Top lists");
     browser.press("Reset");
     browser.select("Status", "Answered");
     until("the filter", || browser.shows("main", "www.example.test") && !browser.shows("main", "shop.example"));

@@ -6,7 +6,7 @@ import { disclosure, field, form, iconButton, input, pagedTable, searchBox, sele
 import { capitalised, plain, scheduleText, segment, shortList } from "./format.js";
 import { domainOf, ruleSubjects } from "./input.js";
 import { ACTIONS, badge, card, code, footer, small, soft, stacked } from "./layout.js";
-import { isOfConfiguration, scopeText } from "./phrases.js";
+import { IMPORTED, isOfConfiguration, scopeText } from "./phrases.js";
 import { Resource } from "./resource.js";
 import { may } from "./roles.js";
 import { save } from "./save.js";
@@ -17,9 +17,6 @@ import { periodFields, readPeriod } from "./schedule.js";
 /** @import { BlockingReport, Child, DeviceReport, DevicesReport, Edited, ListedName } from "./types" */
 
 /** @typedef {ListedName & { group?: string, device?: string, isImported?: boolean }} Rule */
-
-/** The policy zone in which an import stores the rules for exact names. */
-const IMPORTED = "imported.";
 
 /** Marks a device among the groups of a selection. The name of a group has no space. */
 const DEVICE = "device ";

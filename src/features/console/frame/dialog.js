@@ -35,6 +35,8 @@ export function dialog(title, content, action) {
   };
   document.body.append(element);
   element.showModal();
+  // The browser scrolls to the first control, which can be below the losses in a long preview.
+  element.scrollTop = 0;
   addEventListener("redraw", refresh);
   return new Promise((resolve) => {
     element.onclose = () => {

@@ -92,7 +92,9 @@ const WRITTEN_STRINGS = new RegExp(
 
 /** A text as character-strings (RFC 1035 §3.3). Providers often show it in that form already. @param {string} text */
 export function quoted(text, maxBytes = 255) {
-  const written = WRITTEN_STRINGS.exec(text)?.[1];
+  // A copy of several strings can lack its outer quotes.
+  const isInner = /^[^"]+("\s+"[^"]+)+$/.test(text);
+  const written = WRITTEN_STRINGS.exec(isInner ? `"${text}"` : text)?.[1];
   if (written) return written.match(STRING)?.join(" ") ?? written;
   const strings = [""];
   for (const letter of text.replace(/^“(.*)”$/, "$1")) {

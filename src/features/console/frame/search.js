@@ -3,10 +3,10 @@
 import { get, live, queryString } from "./api.js";
 import { input } from "./controls.js";
 import { byId, html, redraw } from "./dom.js";
-import { displayName, plain, segment } from "./format.js";
+import { displayName, plain, relativeName, segment } from "./format.js";
 import { domainOf } from "./input.js";
 import { bold, icon, small, soft } from "./layout.js";
-import { SETTING_TITLES } from "./phrases.js";
+import { IMPORTED, SETTING_TITLES } from "./phrases.js";
 import { may } from "./roles.js";
 import { ownPages } from "./router.js";
 
@@ -58,11 +58,15 @@ async function lookUp(text) {
     ...zones.slice(0, 4).map((zone) => ["Zone", bold(displayName(zone)), `#zones/${segment(zone)}`]),
     ...names
       .slice(0, 6)
-      .map((it) => [
-        "Record",
-        [bold(displayName(it.name)), soft(` ${it.rtype} ${it.data}`)],
-        `#zones/${segment(it.zone)}${queryString({ text: plain(it.name) })}`,
-      ]),
+      .map(({ name, zone, rtype, data }) =>
+        zone === IMPORTED
+          ? ["Rule", bold(relativeName(name, zone)), `#blocking${queryString({ rule: relativeName(name, zone) })}`]
+          : [
+              "Record",
+              [bold(displayName(name)), soft(` ${rtype} ${data}`)],
+              `#zones/${segment(zone)}${queryString({ text: plain(name) })}`,
+            ],
+      ),
     ...clients.map((client) => ["Client", bold(client), `#queries${queryString({ client })}`]),
     ...nodes.slice(0, 3).map((node) => ["Node", bold(node), "#cluster"]),
     ...ownPages()

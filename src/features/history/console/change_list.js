@@ -15,17 +15,16 @@ const MAX_PHRASES = 3;
 /** @param {ZoneChange[]} parts @param {boolean} hasDetails */
 function changeItem(parts, hasDetails) {
   const [first, phrases] = [parts.find((it) => it.via) ?? parts[0], phrasesOf(parts)];
-  const lines = phrases
-    .slice(0, MAX_PHRASES)
-    .map(([verb, subject, detail, href], index) =>
-      paragraph(
-        `${verb} `,
-        bold(href ? link(subject, href) : subject),
-        index === 0 && first.is_undo && [" ", badge("neutral", "By undo")],
-        index === 0 && first.is_undone && [" ", badge("neutral", "Undone")],
-        detail && small(capitalised(detail)),
-      ),
-    );
+  const lines = phrases.slice(0, MAX_PHRASES).map(([verb, subject, detail, href], index) =>
+    paragraph(
+      `${verb} `,
+      bold(href ? link(subject, href) : subject),
+      index === 0 && first.is_undo && [" ", badge("neutral", "By undo")],
+      index === 0 && first.is_undone && [" ", badge("neutral", "Undone")],
+      // The keys of settings keep their spelling.
+      detail && small(/^\S+\.\w/.test(detail) ? detail : capitalised(detail)),
+    ),
+  );
   const edits = hasDetails ? parts.filter((it) => !isOfConfiguration(it) && it.changes.length) : [];
   const details =
     edits.length > 0 &&

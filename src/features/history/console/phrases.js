@@ -22,6 +22,8 @@ import { may, roleTitle } from "./roles.js";
 
 /** The zone that stands for the cluster's configuration. */
 export const CATALOG = "catalog.grapevine.invalid.";
+/** The policy zone in which an import stores the rules for exact names. */
+export const IMPORTED = "imported.";
 /** @type {Record<string, string>} */
 const NOUNS = {
   user: "user",
@@ -223,13 +225,11 @@ function ofRecords({ origin, what, added, removed, changes, more_changes, is_dns
       `for ${displayName(owner)}`,
       "#checks",
     ];
-  const [old, fresh] = ["-", "+"].map((sign) =>
-    records
-      .filter((it) => it.sign === sign)
-      .map((it) => it.data)
-      .join(", "),
-  );
-  const detail = old === fresh ? "new TTL" : [old, fresh].filter(Boolean).join(" → ");
+  const [before, after] = ["-", "+"].map((sign) => records.filter((it) => it.sign === sign).map((it) => it.data));
+  // A record with a new TTL is removed and added.
+  const [old, fresh] = [before.filter((it) => !after.includes(it)), after.filter((it) => !before.includes(it))];
+  const values = [old.join(", "), fresh.join(", ")].filter(Boolean).join(" → ");
+  const detail = [values, old.length < before.length && "new TTL"].filter(Boolean).join("; ");
   const verb = !removed ? "Added" : !added ? "Deleted" : "Changed";
   return [
     isCheck ? `${verb} the health check of` : verb,

@@ -4,7 +4,7 @@ import { get, live, post } from "./api.js";
 import { addButton, button, copyable, field, iconButton, input, link, select } from "./controls.js";
 import { confirmAction, dialog } from "./dialog.js";
 import { ago, capitalised } from "./format.js";
-import { domainOf, slug, splitWords } from "./input.js";
+import { domainOf, isNetwork, slug, splitWords } from "./input.js";
 import { ACTIONS, bold, card, heading, nodeText, paragraph, small, soft, table } from "./layout.js";
 import { isOfConfiguration } from "./phrases.js";
 import { Resource } from "./resource.js";
@@ -53,6 +53,9 @@ function scopeFields(roles, present) {
 
 /** @param {Values} values */
 function readScope({ role, zones = "" }) {
+  const network = splitWords(zones).find(isNetwork);
+  if (network)
+    throw new Error(`${network} is not a zone. Enter the name of its reverse zone, as it is listed under Zones.`);
   const limit = splitWords(zones).map(domainOf).join(",") || (role === "records" ? "all" : "");
   return limit ? role.replace(/^[a-z]+/, (kind) => `${kind}:${limit}`) : role;
 }
