@@ -1,7 +1,9 @@
 //! The controls that resolve conflicts: between a draft and another user's edit, and between the sides of a partition.
 
+use hickory_server::proto::rr::RecordType;
+
 use crate::support::browser::{Browser, TAB};
-use crate::support::client::dig;
+use crate::support::client::{dig, lookup};
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
 use crate::support::network::Net;
@@ -136,42 +138,65 @@ fn an_edit_in_the_table_conflicts_with_one_across_a_partition() {
     visit(&browser, "history", "was changed concurrently");
 }
 
+/// Has each browser replace the same record on its node, within a short outage of the link between the nodes.
+fn save_at_once(net: &Net, nodes: &[Node], browsers: &[Browser]) {
+    command(&nodes[0], "record set example.test www A 192.0.2.80 192.0.2.90 --wait all");
+    for (browser, host) in browsers.iter().zip(1..) {
+        browser.await_no_text("main", "changed concurrently");
+        browser.await_text("Records", "192.0.2.80");
+        change_www(browser, &format!("192.0.2.8{host}"));
+        // The page holds its request back until the outage. The node first waits half of the timeout for the other node's files,
+        // so the default would outlast the failure detection.
+        browser.script(
+            "const send = fetch;
+            delete window.release;
+            const hurried = options => ({ ...options, body: JSON.stringify({ ...JSON.parse(options.body), timeout: '3s' }) });
+            window.fetch = (url, options) => options?.method !== 'POST' ? send(url, options)
+                : new Promise(resolve => window.release = resolve).then(() => (window.fetch = send)(url, hurried(options)))",
+        );
+        browser.press("Save changes");
+        until("the request", || browser.script("return 'release' in window") == true);
+    }
+    // Packets to a wrong MAC address are lost without an error, so the nodes keep waiting for each other.
+    (0..2).for_each(|it| net.ip(it, &format!("neigh replace 10.98.0.{} lladdr 02:00:00:00:00:99 dev eth", 2 - it)));
+    browsers.iter().for_each(|browser| drop(browser.script("release()")));
+    for (node, host) in nodes.iter().zip(1..) {
+        until("the edit", || {
+            lookup(node.dns, "www.example.test.", RecordType::A).contains(&format!("192.0.2.8{host}"))
+        });
+    }
+    (0..2).for_each(|it| net.ip(it, &format!("neigh del 10.98.0.{} dev eth", 2 - it)));
+    for browser in browsers {
+        browser.await_text("main", "www.example.test. A was changed concurrently");
+        browser.await_text("toast", "Saved 1 change");
+    }
+}
+
 #[test]
 #[ignore = "needs root: makes network namespaces"]
 fn two_users_who_save_one_record_on_two_nodes_are_both_told() {
     let (scene, net) = (Scene::new(), Net::new(3));
     let nodes = two_machines(&scene, &net);
+    until("the cluster level", || nodes.iter().all(|node| node.status()["level"] == grapevine::membership::LEVEL));
     add_person(&nodes[0], "ann", "edit");
-    command(&nodes[0], "record add example.test www A 192.0.2.90 --wait all");
     let browsers = [(1, "ops"), (2, "ann")].map(|(host, user)| {
         let browser = Browser::start(false);
         browser.open(&format!("https://10.98.0.{host}:8053/#zones/example.test."));
         type_password(&browser, user);
-        change_www(&browser, &format!("192.0.2.8{host}"));
-        // The page holds its request back, so that both leave within a short outage of the link.
-        browser.script(
-            "const send = fetch;
-            window.fetch = (url, options) => options?.method !== 'POST' ? send(url, options)
-                : new Promise(resolve => window.release = resolve).then(() => (window.fetch = send)(url, options))",
-        );
-        browser.press("Save changes");
-        until("the request", || browser.script("return 'release' in window") == true);
         browser
     });
-    // Packets to a wrong MAC address are lost without an error, so the nodes keep waiting for each other.
-    (0..2).for_each(|it| net.ip(it, &format!("neigh replace 10.98.0.{} lladdr 02:00:00:00:00:99 dev eth", 2 - it)));
-    browsers.iter().for_each(|browser| drop(browser.script("release()")));
-    until("both edits", || nodes.iter().all(|node| !www(node).contains("192.0.2.80")));
-    (0..2).for_each(|it| net.ip(it, &format!("neigh del 10.98.0.{} dev eth", 2 - it)));
-
+    // On a busy machine, the outage can last until a node declares the other one down. That is a partition, which has its own tests.
+    let failures = || nodes.iter().map(|node| node.log().matches(" is down").count()).sum::<usize>();
+    let stays_connected = |_| {
+        until("the cluster", || nodes.iter().all(|node| node.sees_alive(2)));
+        let before = failures();
+        save_at_once(&net, &nodes, &browsers);
+        failures() == before
+    };
+    assert!((0..5).any(stays_connected), "each outage was a partition");
     for browser in &browsers {
-        browser.await_text("main", "www.example.test. A was changed concurrently");
-        browser.await_text("toast", "Saved 1 change");
+        browser.await_text("toast", "Conflict in www");
     }
-    // On a busy machine, the outage can last until the nodes stop waiting for each other.
-    let is_told =
-        |browser: &Browser| browser.shows("toast", "Conflict in www") || browser.shows("toast", "Not confirmed");
-    assert!(browsers.iter().any(is_told));
     browsers[1].press("Keep www.example.test. 300 IN A 192.0.2.82, www.example.test. 300 IN A 192.0.2.90");
     until("the choice", || www(&nodes[0]) == "192.0.2.82 192.0.2.90");
     browsers[0].await_no_text("main", "changed concurrently");
