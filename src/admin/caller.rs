@@ -26,6 +26,12 @@ use crate::zone::{Change, Name, RecordType, Zone};
 const TOKEN: &str = "token ";
 /// The header with which a client joins several requests into one change. Its value is a random 64-bit number in decimal.
 pub(crate) const CHANGE_HEADER: &str = "x-grapevine-change";
+/// The header with which a client confirms a change in advance, as `--yes` does. Its value is `true`.
+pub(crate) const CONFIRM_HEADER: &str = "x-grapevine-confirm";
+/// The status with which a change is refused until the client confirms it.
+pub const NEEDS_CONFIRMATION: StatusCode = StatusCode::PRECONDITION_REQUIRED;
+/// The most reasons in a request for a confirmation.
+const MAX_REASONS: usize = 10;
 
 /// The user behind the requests of one connection.
 #[derive(Clone, Debug, Default)]
@@ -52,6 +58,8 @@ pub(crate) struct Caller {
     credential: CredentialCheck,
     /// Equal for all requests whose edits are one change.
     change_key: Option<u64>,
+    /// Whether the client has confirmed a change that has no effect, or causes a loss.
+    is_confirmed: bool,
 }
 
 /// The permission to change some records.
@@ -141,6 +149,27 @@ impl Caller {
     /// The key that its edits share if they are one change.
     pub(crate) fn change_key(&self) -> Option<u64> {
         self.change_key
+    }
+
+    /// The same client with its changes confirmed.
+    pub(crate) fn confirmed(&self) -> Caller {
+        Caller { is_confirmed: true, ..self.clone() }
+    }
+
+    /// Whether the client has confirmed a change that has no effect, or causes a loss.
+    pub(crate) fn is_confirmed(&self) -> bool {
+        self.is_confirmed
+    }
+
+    /// Refuses a change if there are reasons against it, unless the client has confirmed it.
+    pub(crate) fn confirm(&self, reasons: impl IntoIterator<Item = String>) -> Result<(), ApiError> {
+        let mut reasons = Vec::from_iter(reasons);
+        if self.is_confirmed || reasons.is_empty() {
+            return Ok(());
+        }
+        let more = reasons.drain(reasons.len().min(MAX_REASONS)..).count();
+        reasons.extend((more > 0).then(|| format!("and {more} more")));
+        Err(ApiError::new(NEEDS_CONFIRMATION, format!("nothing was changed, because {}", reasons.join("; "))))
     }
 
     /// The check of its token or session, for permissions that outlast the request.
@@ -312,7 +341,8 @@ impl<S: Send + Sync> FromRequestParts<S> for Caller {
                 .and_then(|key| key.parse().ok())
                 .ok_or_else(|| ApiError::new(StatusCode::BAD_REQUEST, message()))
         };
-        Ok(Caller { change_key: parts.headers.get(CHANGE_HEADER).map(read).transpose()?, ..caller })
+        let is_confirmed = parts.headers.get(CONFIRM_HEADER).is_some_and(|value| value == "true");
+        Ok(Caller { change_key: parts.headers.get(CHANGE_HEADER).map(read).transpose()?, is_confirmed, ..caller })
     }
 }
 

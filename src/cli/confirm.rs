@@ -1,13 +1,13 @@
-//! Asks a user before a large change.
+//! Asks a user before a change that has no effect, or causes a loss.
 
+use std::fmt::Display;
 use std::io::{self, BufRead};
 
-use super::ask;
-use super::exit::{CommandFailure, Exit, OrExit};
+use super::exit::{CommandFailure, Exit};
 use super::output::{eprint, is_terminal};
-use crate::client::ClientError;
+use crate::client::Consent;
 
-#[derive(clap::Args, Debug)]
+#[derive(clap::Args, Debug, Default)]
 pub(crate) struct ConfirmArgs {
     /// Do not ask for confirmation
     #[arg(long, short)]
@@ -27,41 +27,35 @@ impl ConfirmArgs {
 
     /// Asks on the terminal. If the answer is no, the command ends with the message `no`.
     pub(crate) fn ask(&self, question: &str, no: &str) -> Result<(), CommandFailure> {
-        if self.is_accepted(question)? { Ok(()) } else { Err(CommandFailure::say(Exit::No, no)) }
+        is_accepted(question).ok_or_else(|| CommandFailure::say(Exit::No, no))
     }
 
     /// Requires a confirmation for a consequence: `--yes`, or an answer on the terminal.
     pub(crate) fn require(&self, consequence: &str, question: &str, no: &str) -> Result<(), CommandFailure> {
-        if self.yes { Ok(()) } else { self.insist(consequence, question, no) }
-    }
-
-    fn insist(&self, consequence: &str, question: &str, no: &str) -> Result<(), CommandFailure> {
-        if !self.asks() {
-            return Err(CommandFailure::say(Exit::Usage, format_args!("{consequence}; confirm it with --yes")));
-        }
-        self.ask(&format!("{consequence}.\n{question}"), no)
-    }
-
-    /// Sends a request, with whether it is confirmed. If the node refuses it with `status`, asks the user and sends it again.
-    pub(crate) fn send<T>(
-        &self,
-        (status, question, no): (u16, &str, &str),
-        request: impl AsyncFn(bool) -> Result<T, ClientError>,
-    ) -> Result<T, CommandFailure> {
-        match ask(async { Ok::<_, ClientError>(request(self.yes).await) })? {
-            Err(ClientError::Refused { status: refusal, message }) if refusal == status => {
-                self.insist(&message, question, no)?;
-                ask(request(true))
-            }
-            result => Ok(result?),
+        match self.asks() {
+            true => self.ask(&format!("{consequence}.\n{question}"), no),
+            false => self.yes.ok_or_else(|| unconfirmed(consequence)),
         }
     }
 
-    /// Asks on the terminal, and returns whether the answer is yes.
-    pub(crate) fn is_accepted(&self, question: &str) -> Result<bool, CommandFailure> {
-        eprint(&format!("{question} [y/N] "));
-        let mut answer = String::new();
-        io::stdin().lock().read_line(&mut answer).or_exit(Exit::Internal)?;
-        Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
+    /// How the questions of the node are answered.
+    pub(super) fn consent(&self) -> Consent {
+        match (self.yes, self.asks()) {
+            (true, _) => Consent::Given,
+            (false, true) => Consent::Ask(|reason| is_accepted(&format!("{reason}.\nContinue anyway?"))),
+            (false, false) => Consent::Withheld,
+        }
     }
+}
+
+/// The failure of a script that has not confirmed a consequence.
+pub(super) fn unconfirmed(consequence: impl Display) -> CommandFailure {
+    CommandFailure::say(Exit::Usage, format_args!("{consequence}; confirm it with --yes"))
+}
+
+/// Asks on the terminal, and returns whether the answer is yes.
+fn is_accepted(question: &str) -> bool {
+    eprint(&format!("{question} [y/N] "));
+    let mut answer = String::new();
+    io::stdin().lock().read_line(&mut answer).is_ok() && matches!(answer.trim(), "y" | "Y" | "yes")
 }

@@ -9,6 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::runtime::Builder;
 
+use super::confirm::ConfirmArgs;
 use super::exit::{CommandFailure, Exit, OrExit};
 use super::output::{print, print_json};
 use super::settings;
@@ -24,7 +25,7 @@ const MAX_TOKEN_FILE: u64 = 64 << 10;
 /// The name of the socket in a data directory.
 const SOCKET_NAME: &str = "grapevine.sock";
 
-/// The options that select the daemon.
+/// The options that select the daemon, and that answer its questions.
 #[derive(Args, Debug, Default)]
 pub(crate) struct ControlArgs {
     /// The daemon's control socket, or its data directory [default: the one in the configuration, else
@@ -40,6 +41,8 @@ pub(crate) struct ControlArgs {
     /// The daemon's configuration file, to find its control socket
     #[arg(long, value_name = "FILE", conflicts_with = "control")]
     config: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) confirm: ConfirmArgs,
 }
 
 /// Whether to print JSON.
@@ -90,7 +93,7 @@ impl ControlArgs {
                 Some((token, None)) => Some(token.to_owned()),
                 None => None,
             };
-            return Ok(ControlClient::of_server(server.with_token(token)));
+            return Ok(ControlClient::of_server(server.with_token(token)).with_consent(self.confirm.consent()));
         }
         let path = match self.control.clone().or_else(|| variable("GRAPEVINE_CONTROL").map(PathBuf::from)) {
             Some(path) => socket_at(&path),
@@ -100,7 +103,7 @@ impl ControlArgs {
                 Config::control_path(&overrides).map_err(settings::wrong)?
             }
         };
-        Ok(ControlClient::new(&path))
+        Ok(ControlClient::new(&path).with_consent(self.confirm.consent()))
     }
 
     /// Sends one request to the daemon and waits for the answer.

@@ -4,7 +4,9 @@ use std::error::Error;
 use std::fmt;
 use std::process::ExitCode;
 
+use super::confirm::unconfirmed;
 use super::output::eprint;
+use crate::admin::NEEDS_CONFIRMATION;
 use crate::client::ClientError;
 
 /// The exit codes, which scripts can rely on. They are listed in `--help` and in docs/reference/commands.md.
@@ -100,7 +102,9 @@ impl From<ClientError> for CommandFailure {
             | ClientError::Closed { .. }
             | ClientError::Unreachable { .. }
             | ClientError::Broken { .. } => Exit::Unreachable,
+            ClientError::Refused { status, .. } if *status == NEEDS_CONFIRMATION => return unconfirmed(error),
             ClientError::Refused { .. } => Exit::Refused,
+            ClientError::Declined => Exit::No,
         };
         CommandFailure::new(exit, error)
     }

@@ -4,4 +4,4 @@ pub(super) mod node_address;
 pub(super) mod node_client;
 
 pub use node_address::RemoteServer;
-pub use node_client::{ClientError, ControlClient, WOULD_DELETE};
+pub use node_client::{ClientError, Consent, ControlClient};

@@ -11,15 +11,12 @@ use hyper_util::rt::TokioIo;
 use serde::de::DeserializeOwned;
 
 use super::node_address::{NodeAddress, RemoteServer};
-use crate::admin::{ApiCall, CHANGE_HEADER, ErrorBody, TIMEOUT, UNKNOWN_ROUTE};
+use crate::admin::{ApiCall, CHANGE_HEADER, CONFIRM_HEADER, ErrorBody, NEEDS_CONFIRMATION, TIMEOUT, UNKNOWN_ROUTE};
 use crate::host::random;
 use crate::transaction::Confirmation;
 
 /// The maximum response size: a list of a few hundred thousand zones.
 const MAX_ANSWER: usize = 256 << 20;
-
-/// The status of a refusal to approve a missing file before the user has confirmed that the zone will be deleted.
-pub const WOULD_DELETE: u16 = StatusCode::PRECONDITION_REQUIRED.as_u16();
 
 /// The reason why a request failed.
 #[derive(Debug, thiserror::Error)]
@@ -67,6 +64,21 @@ pub enum ClientError {
         /// The daemon's message.
         message: String,
     },
+    /// The user has not confirmed the change.
+    #[error("nothing was changed")]
+    Declined,
+}
+
+/// What a client does if the node requires a confirmation for a change.
+#[derive(Clone, Copy, Debug, Default)]
+pub enum Consent {
+    /// The request fails.
+    #[default]
+    Withheld,
+    /// Every request is confirmed in advance.
+    Given,
+    /// The function gets the node's message, and returns whether the request is repeated with a confirmation.
+    Ask(fn(&str) -> bool),
 }
 
 /// A client of one node, over its control socket or its HTTP interface.
@@ -75,17 +87,18 @@ pub struct ControlClient {
     endpoint: NodeAddress,
     /// Set if the edits of all its requests are one change.
     change_key: Option<u64>,
+    consent: Consent,
 }
 
 impl ControlClient {
     /// A client of the socket at `path`. Nothing is opened yet.
     pub fn new(path: &Path) -> ControlClient {
-        ControlClient { endpoint: NodeAddress::Socket(path.to_owned()), change_key: None }
+        ControlClient { endpoint: NodeAddress::Socket(path.to_owned()), change_key: None, consent: Consent::Withheld }
     }
 
     /// A client of the HTTP interface of another machine.
     pub fn of_server(server: RemoteServer) -> ControlClient {
-        ControlClient { endpoint: NodeAddress::Server(server), change_key: None }
+        ControlClient { endpoint: NodeAddress::Server(server), change_key: None, consent: Consent::Withheld }
     }
 
     /// Whether the client uses an HTTP interface without a token.
@@ -93,9 +106,24 @@ impl ControlClient {
         matches!(&self.endpoint, NodeAddress::Server(server) if server.token.is_none())
     }
 
+    /// Whether the node runs on this machine for certain, because the client uses its control socket.
+    pub(crate) fn is_local(&self) -> bool {
+        matches!(self.endpoint, NodeAddress::Socket(_))
+    }
+
     /// Groups the client's requests into one change in the history, with one undo.
     pub fn in_one_change(self) -> ControlClient {
         ControlClient { change_key: Some(random()), ..self }
+    }
+
+    /// Sets what happens if the node requires a confirmation.
+    pub fn with_consent(self, consent: Consent) -> ControlClient {
+        ControlClient { consent, ..self }
+    }
+
+    /// Whether every request is confirmed in advance. Nodes of release 0.2.0 need that in the request's body.
+    pub fn has_consent(&self) -> bool {
+        matches!(self.consent, Consent::Given)
     }
 
     /// Sends a request and waits for its response.
@@ -108,7 +136,14 @@ impl ControlClient {
         &self,
         call: ApiCall<A>,
     ) -> Result<(A, Confirmation), ClientError> {
-        let answer = self.bytes(call.method, &call.path, call.body, call.limit).await?;
+        let ApiCall { method, path, body, limit, .. } = call;
+        let answer = match (self.bytes(method.clone(), &path, body.clone(), limit).await, self.consent) {
+            (Err(ClientError::Refused { status, message }), Consent::Ask(confirms)) if status == NEEDS_CONFIRMATION => {
+                confirms(&message).ok_or(ClientError::Declined)?;
+                self.clone().with_consent(Consent::Given).bytes(method, &path, body, limit).await?
+            }
+            (answer, _) => answer?,
+        };
         let body = serde_json::from_slice(answer.body()).map_err(|error| self.broken(error))?;
         Ok((body, Confirmation::read(answer.headers())))
     }
@@ -180,10 +215,13 @@ impl ControlClient {
         let stream = self.endpoint.connect().await.map_err(|source| self.unreachable(source))?;
         let handshake = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await;
         let (mut sender, connection) = handshake.map_err(|error| self.broken(error))?;
-        let request = self
-            .change_key
-            .into_iter()
-            .fold(self.endpoint.request(method, path), |it, key| it.header(CHANGE_HEADER, key));
+        let mut request = self.endpoint.request(method, path);
+        if let Some(key) = self.change_key {
+            request = request.header(CHANGE_HEADER, key);
+        }
+        if self.has_consent() {
+            request = request.header(CONFIRM_HEADER, "true");
+        }
         let request = request.body(Full::new(body)).map_err(|error| self.broken(error))?;
         // The sender is dropped with this block, which ends the connection.
         let talk = async move {

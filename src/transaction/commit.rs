@@ -7,6 +7,7 @@ use tokio::sync::MutexGuard;
 use tokio::time::Instant;
 
 use super::confirmation::{Confirmation, remaining};
+use super::diagnostic::{Diagnostic, WarningCode};
 use super::outcome::{ChangedSet, Edited};
 use super::plan::{PartsOrigin, Plan, is_single_deployment};
 use super::saves::Saves;
@@ -32,6 +33,8 @@ pub(crate) struct CommitOptions<'a> {
     pub(crate) origin: PartsOrigin,
     /// A lock that is released as soon as the transaction is stored.
     pub(crate) lock: Option<MutexGuard<'a, ()>>,
+    /// The warnings about the request that the handler has found.
+    pub(crate) warnings: Vec<Diagnostic>,
 }
 
 impl Transactions {
@@ -45,7 +48,7 @@ impl Transactions {
         self.commit_with(caller, transaction, CommitOptions { wait, ..CommitOptions::default() }).await
     }
 
-    /// Commits one change of the configuration. The route has checked the permission.
+    /// Commits one change of the configuration. The route has checked the permission, and required any confirmation.
     pub(crate) async fn commit_config(
         &self,
         caller: &Caller,
@@ -53,7 +56,12 @@ impl Transactions {
         wait: Option<Wait>,
     ) -> Result<Confirmation, ApiError> {
         let transaction = Transaction::new(vec![Part::Config(change.into())], source_of(caller));
-        Ok(self.commit(caller, transaction, wait).await?.into_zone(&catalog_name()).members.unwrap_or_default())
+        Ok(self
+            .commit(&caller.confirmed(), transaction, wait)
+            .await?
+            .into_zone(&catalog_name())
+            .members
+            .unwrap_or_default())
     }
 
     /// Records a completed command that cannot be undone in the history.
@@ -67,11 +75,12 @@ impl Transactions {
         &self,
         caller: &Caller,
         mut transaction: Transaction,
-        CommitOptions { wait, is_deadline, origin, lock }: CommitOptions<'_>,
+        CommitOptions { wait, is_deadline, origin, lock, mut warnings }: CommitOptions<'_>,
     ) -> Result<ChangedSet, ApiError> {
         let (dry_run, began) = (transaction.dry_run, Instant::now());
         let translating = self.lock_translation(&transaction.parts, origin).await;
-        let Plan { mut warnings, translated } = self.plan(caller, &mut transaction, origin)?;
+        let Plan { warnings: planned, translated } = self.plan(caller, &mut transaction, origin)?;
+        warnings.extend(planned);
         let translating = translating.filter(|_| !translated.is_empty());
         if transaction.source.request.is_none() && transaction.needs_change_id() {
             transaction.source.request = source_of(&caller.in_one_change()).request;
@@ -89,6 +98,7 @@ impl Transactions {
             saves.apply_before_edit(self).await?;
         }
         if !dry_run {
+            self.require_confirmation(caller, &transaction, origin, &warnings).await?;
             self.settle_before_deletion(&parts).await;
         }
         let before = Arc::clone(&self.cluster.zones.load());
@@ -113,15 +123,39 @@ impl Transactions {
         translated.iter().for_each(|(zone, changes)| outcome.list_translated(zone, changes));
         saves.report(self, &mut outcome.zones).await?;
         warnings.extend(found.into_iter().chain(later));
-        let mut seen = BTreeSet::new();
-        warnings.retain(|warning| seen.insert((warning.subject.clone(), warning.text.clone())));
-        outcome.warn(warnings.into_iter().filter(|warning| warning.audience.includes(caller)));
+        outcome.warn(shown_to(caller, warnings));
         for Edited { origin, serial, changes, .. } in
             outcome.zones.iter().filter(|it| it.changed && !dry_run && !it.is_about_cluster())
         {
             tracing::info!(zone = %origin, serial, changes = changes.len(), set = outcome.set, "change stored");
         }
         Ok(outcome)
+    }
+
+    /// Refuses an unconfirmed transaction whose dry run has a warning that needs a confirmation.
+    async fn require_confirmation(
+        &self,
+        caller: &Caller,
+        transaction: &Transaction,
+        origin: PartsOrigin,
+        known: &[Diagnostic],
+    ) -> Result<(), ApiError> {
+        if caller.is_confirmed() {
+            return Ok(());
+        }
+        let (before, trial) =
+            (Arc::clone(&self.cluster.zones.load()), Transaction { dry_run: true, ..transaction.clone() });
+        let (results, catalog_changes) =
+            self.store(caller, trial, None).await.map_err(|error| error.with_views(&before))?;
+        // A retry stores nothing.
+        if results.iter().any(|(_, applied)| applied.detail.as_ref().is_some_and(|detail| detail.repeated)) {
+            return Ok(());
+        }
+        let found = self.warnings(&self.effect(&before, &transaction.parts, &results, Some(&catalog_changes)));
+        let reasons = shown_to(caller, [known, &found].concat()).filter(|it| it.code.needs_confirmation());
+        // An undo may restore what had no effect before, but must not cause a loss unasked.
+        let is_loss = |code| matches!(code, WarningCode::Loss | WarningCode::HiddenLocalName);
+        caller.confirm(reasons.filter(|it| origin == PartsOrigin::Request || is_loss(it.code)).map(|it| it.text))
     }
 
     /// Has the node store a planned transaction. Returns the result for each zone, and the changes of the catalog in a dry run.
@@ -162,6 +196,14 @@ impl Transactions {
         }
         Ok(())
     }
+}
+
+/// The warnings that a caller may see, each once.
+fn shown_to(caller: &Caller, warnings: Vec<Diagnostic>) -> impl Iterator<Item = Diagnostic> {
+    let mut seen = BTreeSet::new();
+    warnings
+        .into_iter()
+        .filter(move |it| it.audience.includes(caller) && seen.insert((it.subject.clone(), it.text.clone())))
 }
 
 /// The rows that these changes of the catalog would write.

@@ -3,9 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::Audience;
+use crate::master::RecordWarning;
 use crate::zone::Name;
 
-/// A warning about a change. The change is made anyway.
+/// A warning about a change. With some codes, the change needs a confirmation.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Diagnostic {
     /// Its kind, which later releases keep.
@@ -28,13 +29,19 @@ pub enum WarningCode {
     IgnoredInput,
     /// An edit of records was applied to the configuration that has replaced them.
     Translated,
-    /// Something is stored, but has no effect.
+    /// Something can have no effect as it is stored. It needs a confirmation.
     NoEffect,
+    /// Clients lose something that the request does not name. It needs a confirmation.
+    Loss,
+    /// A health check has private addresses that are not probed. It needs a confirmation.
+    UnprobedAddress,
+    /// Something takes effect after a further step.
+    Pending,
     /// Something is stored, but another rule decides for some clients.
     Overridden,
     /// A zone is below another one that does not delegate it.
     NestedZone,
-    /// A zone hides local names.
+    /// A zone hides local names. It needs a confirmation.
     HiddenLocalName,
     /// The records of a view do not fit those of its base zone.
     ViewMismatch,
@@ -60,9 +67,21 @@ pub enum WarningCode {
 }
 
 impl WarningCode {
+    /// Whether a change with such a warning is refused until the client confirms it.
+    pub(crate) fn needs_confirmation(self) -> bool {
+        use WarningCode::{HiddenLocalName, Loss, NoEffect, UnprobedAddress};
+        matches!(self, NoEffect | Loss | UnprobedAddress | HiddenLocalName)
+    }
+
     /// One warning about a zone for each text.
     pub(crate) fn about(self, zone: &Name, texts: impl IntoIterator<Item = String>) -> Vec<Diagnostic> {
         self.all(texts).into_iter().map(|warning| Diagnostic { subject: Some(zone.clone()), ..warning }).collect()
+    }
+
+    /// Like [`WarningCode::about`], but records without an effect get that code.
+    pub(crate) fn about_records(self, zone: &Name, warnings: Vec<RecordWarning>) -> Vec<Diagnostic> {
+        let code = |warning: &RecordWarning| if warning.is_void { WarningCode::NoEffect } else { self };
+        warnings.into_iter().flat_map(|warning| code(&warning).about(zone, [warning.text])).collect()
     }
 
     /// One warning without a subject for each text.

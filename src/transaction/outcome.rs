@@ -185,6 +185,11 @@ impl Edited {
         }
     }
 
+    /// The warnings that need a confirmation.
+    pub(crate) fn questions(&self) -> Vec<String> {
+        self.diagnostics.iter().filter(|it| it.code.needs_confirmation()).map(|it| it.text.clone()).collect()
+    }
+
     /// Whether the edit changed the cluster's configuration, and not a zone.
     pub fn is_about_cluster(&self) -> bool {
         self.origin == catalog_name()

@@ -62,6 +62,13 @@ impl Effect<'_> {
         self.parts.iter().any(|part| matches!(part.entry_change(), Some(EntryChange::Undo { .. })))
     }
 
+    /// The cluster's values of a setting before and after it, in TOML, if they differ.
+    pub(crate) fn changed_setting(&self, key: &str) -> Option<[Option<String>; 2]> {
+        self.parts.iter().find_map(Part::entry_change)?;
+        let values = [self.before, &self.zones].map(|it| it.state().decisions().settings().usable_value(key, |_| true));
+        (values[0] != values[1]).then_some(values)
+    }
+
     /// The zones that it has deleted.
     pub(crate) fn deleted(&self) -> impl Iterator<Item = &Name> {
         self.parts.iter().filter_map(Part::deleted)

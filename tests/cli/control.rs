@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use grapevine::admin::{ControlSocket, serve};
-use grapevine::client::{ClientError, ControlClient, WOULD_DELETE};
+use grapevine::client::{ClientError, ControlClient};
 use grapevine::cluster::Deleted;
 use grapevine::features::zones::Condition;
 use grapevine::node::{Applied, Command, CommandError, NodeStatus, ZoneStatus};
@@ -197,7 +197,7 @@ async fn a_missing_file_is_approved_only_by_those_who_know_that_it_deletes_the_z
     control.ends.held.send_replace(Arc::new(vec![HeldFile { missing: true, ..held("example.org") }]));
     let (status, message) =
         refusal(control.client.send(decision_request(&origin, Decision::Approve, None, false)).await);
-    assert_eq!(status, WOULD_DELETE);
+    assert_eq!(status, 428);
     assert!(message.contains("deletes the zone and its 2 records on every node"), "{message}");
     let files = async {
         let request = control.ends.decisions.recv().await.expect("a request");

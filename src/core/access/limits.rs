@@ -259,6 +259,13 @@ fn joined(types: &[RecordType]) -> String {
     types.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }
 
+/// The warning about a URL or a network in the place of a zone. Reverse zones can have a slash (RFC 2317).
+pub fn mistaken_zone(zone: &Name) -> Option<String> {
+    let is_reverse = zone.without_view().labels().last() == Some(b"arpa");
+    let is_mistaken = zone.labels().flatten().any(|byte| *byte == b':' || *byte == b'/' && !is_reverse);
+    is_mistaken.then(|| format!("{zone} never matches: write the name of a zone, not a URL or a network"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -14,7 +14,7 @@ mod rules;
 mod tsig_key;
 
 pub use credential::{Credential, CredentialKind, CredentialUse, RefusalReason, RefusedAttempts};
-pub use limits::{NotCovered, RecordLimits, within};
+pub use limits::{NotCovered, RecordLimits, mistaken_zone, within};
 pub(crate) use pending_revocations::bounded;
 pub use privacy::ZonePrivacy;
 pub use revocation::{CredentialId, EndedSessions, Removal, Revocations};

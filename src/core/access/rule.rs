@@ -7,7 +7,7 @@ use std::str::FromStr;
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
-use super::limits::RecordLimits;
+use super::limits::{RecordLimits, mistaken_zone};
 use crate::net::{network, unmapped};
 use crate::tables::{Field, Kind, Role};
 use crate::zone::{Name, ViewName};
@@ -189,6 +189,9 @@ impl AccessRule {
 
     /// Why the rule's names match nothing. A rule for all zones is compared with the existing ones.
     pub fn warning(&self, existing: &[&Name]) -> Option<String> {
+        if self.key().is_none() && self.records.is_own() {
+            return Some("self never matches: it is the name of the key, and this rule has no key".to_owned());
+        }
         if let (Some(key), Some(zone)) = (self.key(), &self.zone)
             && self.records.is_own()
             && !key.is_at_or_below(zone)
@@ -196,6 +199,9 @@ impl AccessRule {
             return Some(format!(
                 "self never matches: it is the name of the key, and {key} is outside the zone {zone}"
             ));
+        }
+        if let Some(warning) = self.zone.as_ref().and_then(mistaken_zone) {
+            return Some(warning);
         }
         self.records.warning(&self.zone.as_ref().map_or_else(|| existing.to_vec(), |zone| vec![zone]))
     }

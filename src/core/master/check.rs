@@ -6,13 +6,15 @@ use std::net::Ipv4Addr;
 
 use super::diagnostic::has_no_break_space;
 use super::entry::EntryKind;
+use super::occlusion::occluded_records;
 use super::parser::{Parser, ReadState};
 use super::signatures::{self, Unfit};
 use super::splice::RecordLine;
 use super::{Diagnostic, Level};
 use crate::zone::rdata::{Field, fields, may_spell_differently, strings};
 use crate::zone::{
-    ADDRESS_TYPES, Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, coexistence, lua_warning, receivable,
+    ADDRESS_TYPES, CheckFlaw, Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, coexistence, lua_warning,
+    receivable,
 };
 
 /// A problem with an RRset or one of its records.
@@ -24,6 +26,17 @@ struct Finding {
     message: String,
     /// Advice for a name that may lack its final dot. Otherwise empty.
     dot: String,
+    /// Whether the record can have no effect.
+    is_void: bool,
+}
+
+/// A likely mistake in a record that an edit has added.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RecordWarning {
+    /// The mistake and its remedy.
+    pub text: String,
+    /// Whether the record can have no effect.
+    pub is_void: bool,
 }
 
 /// Checks the zone and adds the findings to the diagnostics.
@@ -66,7 +79,7 @@ const MAX_WARNINGS: usize = 20;
 
 /// Warnings about likely mistakes in the records that an edit has added, each with the text that a check of the zone's file
 /// has for it.
-pub fn record_warnings(zone: &Zone, added: &[&Record]) -> Vec<String> {
+pub fn record_warnings(zone: &Zone, added: &[&Record]) -> Vec<RecordWarning> {
     let mut checks = Checks::new(zone);
     let mut owners: Vec<&Name> = added.iter().map(|record| &record.owner).collect();
     owners.sort();
@@ -77,7 +90,10 @@ pub fn record_warnings(zone: &Zone, added: &[&Record]) -> Vec<String> {
         let mut records = added.iter().copied().filter(is_its);
         records.any(|record| finding.rdata.as_ref().is_none_or(|rdata| *rdata == record.rdata))
     };
-    checks.found.into_iter().filter(is_new).map(|finding| finding.message + &finding.dot).take(MAX_WARNINGS).collect()
+    let (void, others): (Vec<_>, _) = checks.found.into_iter().filter(is_new).partition(|finding| finding.is_void);
+    let warning = |finding: Finding| RecordWarning { text: finding.message + &finding.dot, is_void: finding.is_void };
+    let occluded = occluded_records(zone, added).map(|text| RecordWarning { text, is_void: true });
+    occluded.chain(void.into_iter().chain(others).map(warning)).take(MAX_WARNINGS).collect()
 }
 
 /// The same for all records of a new zone.
@@ -175,7 +191,8 @@ impl Checks<'_> {
         level: Level,
         message: String,
     ) -> &mut Finding {
-        self.found.push_mut(Finding { owner, rtype, rdata: rdata.map(Rdata::new), level, message, dot: String::new() })
+        let rdata = rdata.map(Rdata::new);
+        self.found.push_mut(Finding { owner, rtype, rdata, level, message, dot: String::new(), is_void: false })
     }
 
     fn warn(
@@ -233,15 +250,17 @@ impl Checks<'_> {
             }
             RecordType::CHECK => {
                 for flaw in node.check_flaws() {
-                    self.warn(node.name(), rrset.rtype, None, flaw.to_string());
+                    // Otherwise the addresses can follow.
+                    let is_void = !matches!(flaw, CheckFlaw::NoAddresses(_)) || node.get(RecordType::CNAME).is_some();
+                    self.warn(node.name(), rrset.rtype, None, flaw.to_string()).is_void = is_void;
                 }
             }
             RecordType::HIDE if !self.is_overlay => {
                 let message = format!("HIDE at {} has no effect outside a view", node.name());
-                self.warn(node.name(), rrset.rtype, None, message);
+                self.warn(node.name(), rrset.rtype, None, message).is_void = true;
             }
             RecordType::ZONEMD => self.zone_digest(node, rrset),
-            RecordType::LUA => _ = self.warn(node.name(), rrset.rtype, None, lua_warning(&node.name())),
+            RecordType::LUA => self.warn(node.name(), rrset.rtype, None, lua_warning(&node.name())).is_void = true,
             _ => {}
         }
     }
@@ -255,7 +274,7 @@ impl Checks<'_> {
                 "the ZONEMD record is not for serial {serial}, and the nodes cannot compute it, so the zone has no valid digest; \
                  compute it again, or remove it"
             );
-            self.warn(node.name(), rrset.rtype, None, message);
+            self.warn(node.name(), rrset.rtype, None, message).is_void = true;
         }
     }
 
@@ -272,7 +291,7 @@ impl Checks<'_> {
             ),
             _ => return,
         };
-        self.warn(owner, rtype, None, message);
+        self.warn(owner, rtype, None, message).is_void = true;
     }
 
     /// One CNAME or DNAME a name (RFC 1034 §3.6.2, RFC 6672 §2.4).
@@ -299,7 +318,7 @@ impl Checks<'_> {
                 "the DS records of {owner} belong into its parent zone, and clients do not look for them here: give them to your \
                  registrar, or to those who run that zone; for a zone below {owner}, begin the line with its name"
             );
-            self.warn(owner, RecordType::DS, None, message);
+            self.warn(owner, RecordType::DS, None, message).is_void = true;
         }
     }
 

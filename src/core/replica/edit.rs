@@ -29,8 +29,6 @@ pub struct EditTerms {
     pub is_declaring: bool,
     /// The time of the edit that it reverts. The records which that edit has only uncovered are shadowed again, and not removed.
     pub reverts: Option<Hlc>,
-    /// Whether the client has confirmed that DNS clients lose something. The features check that, and the replica does not.
-    pub accepts_loss: bool,
 }
 
 impl EditTerms {

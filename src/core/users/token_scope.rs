@@ -9,7 +9,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::access::{NotCovered, RecordLimits, RuleError, within};
+use crate::access::{NotCovered, RecordLimits, RuleError, mistaken_zone, within};
 use crate::zone::{Change, Name, NameError, RecordType, Zone};
 
 /// The permissions of a client.
@@ -98,6 +98,11 @@ impl TokenScope {
             && let Some(zone) = zones.iter().find(|zone| zone.is_wildcard())
         {
             return Some(format!("{zone} matches no zone, because a scope has no wildcards for zones; list each one"));
+        }
+        if let TokenScope::Records(RecordsScope { zones, .. }) | TokenScope::Edit(zones) = self
+            && let Some(warning) = zones.iter().find_map(mistaken_zone)
+        {
+            return Some(warning);
         }
         let TokenScope::Records(RecordsScope { zones, limits }) = self else { return None };
         let known = BTreeSet::from_iter(existing.iter().map(|zone| zone.without_view()));

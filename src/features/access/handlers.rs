@@ -122,6 +122,7 @@ pub(crate) async fn add_rule(
         let message = format!("{} is not an IP address, a network or a TSIG key", key.display_name());
         return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
     }
+    caller.confirm(rule.warning(&[]))?;
     let members = shared.transactions.commit_config(&caller, EntryChange::add_rule(&rule), Some(ALL_MEMBERS)).await?;
     let key = rule.key().filter(|name| shared.cluster.decisions().key(name).is_none());
     let zones = shared.cluster.zones.load();

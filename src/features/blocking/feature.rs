@@ -101,7 +101,13 @@ impl Feature for BlockingFeature {
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
-        [self.overridden(effect), warnings::of_local_names(effect), warnings::newly_ineffective(effect)].concat()
+        [
+            self.overridden(effect),
+            warnings::of_local_names(effect),
+            warnings::newly_ineffective(effect),
+            warnings::ended_blocking(effect),
+        ]
+        .concat()
     }
 
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {

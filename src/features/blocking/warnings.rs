@@ -16,6 +16,7 @@ use crate::features::local::{answered_owner, local_matches};
 use crate::host::unix_time;
 use crate::local::{LocalRecord, LocalSettings};
 use crate::node::Part;
+use crate::settings::strings;
 use crate::text::shell_word;
 use crate::transaction::{Diagnostic, Effect, WarningCode, pauses_message};
 use crate::zone::{Name, Zone};
@@ -38,7 +39,7 @@ impl BlockingFeature {
                     let group =
                         if let RuleScope::Group(group) = place { Some(group.to_ascii_lowercase()) } else { None };
                     paused.extend((*action == Some(ListPurpose::Block)).then_some(group));
-                    let is_for_all = matches!(place, RuleScope::Everybody | RuleScope::Zone(_));
+                    let is_for_all = action.is_some() && matches!(place, RuleScope::Everybody | RuleScope::Zone(_));
                     unused
                         .extend(Some(change.zone()).filter(|it| is_for_all && !self.answers.is_configured_policy(it)));
                 }
@@ -49,7 +50,8 @@ impl BlockingFeature {
         let unused = unused.iter().flat_map(|zone| {
             let text =
                 format!("the setting resolver.policies of this node does not have {zone}, so that has no effect");
-            WarningCode::NoEffect.about(zone, [text])
+            // Another zone is usually filled before it is used.
+            if *zone == policy_zone() { WarningCode::NoEffect } else { WarningCode::Pending }.about(zone, [text])
         });
         if rules.is_empty() && paused.is_empty() {
             return unused.collect();
@@ -269,4 +271,18 @@ fn pauses(zones: &ClusterSnapshot, groups: &BTreeSet<Option<String>>) -> Vec<Str
     };
     let active = zones.state().blocking().active_pauses(unix_time().as_secs()).filter(|(group, _)| applies(*group));
     active.take(MAX_WARNINGS).map(|pause| pauses_message([pause].into_iter()).trim_end().to_owned()).collect()
+}
+
+/// The warning about a value of `resolver.policies` that ends the blocking.
+pub(super) fn ended_blocking(effect: &Effect<'_>) -> Vec<Diagnostic> {
+    let (zones, origin) = (&effect.zones, policy_zone());
+    let applies = |value: &Option<String>| {
+        value.is_none() || strings(value.as_deref()).any(|it| it.parse::<Name>().is_ok_and(|it| it == origin))
+    };
+    let is_dropped =
+        effect.changed_setting("resolver.policies").is_some_and(|[old, new]| applies(&old) && !applies(&new));
+    let blocks =
+        || zones.get(&origin).is_some_and(|it| rule_count(it) > 0) || !zones.state().blocking().lists.is_empty();
+    let text = || format!("the rules and blocklists stop applying, because resolver.policies lacks {origin}");
+    WarningCode::Loss.all((is_dropped && blocks()).then(text))
 }

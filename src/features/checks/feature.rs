@@ -12,13 +12,12 @@ use super::votes::AskVotes;
 use super::{handlers, maintenance};
 use crate::admin::Needs::Reader;
 use crate::admin::routes::{ApiRoute, on};
-use crate::admin::{ApiError, Caller, ConsoleFile, console_file};
+use crate::admin::{Caller, ConsoleFile, console_file};
 use crate::checks::ProbeNetworks;
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Gauge, Notice, Parts, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
-use crate::node::Part;
 use crate::report::{NodeDetails, NodeReport};
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
 
@@ -66,15 +65,19 @@ impl Feature for ChecksFeature {
         details.warnings.extend(self.faults.lock().warnings());
     }
 
-    fn refusal(&self, parts: &[Part]) -> Option<ApiError> {
-        maintenance::refusal(&self.cluster.zones.load(), parts)
-    }
-
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
-        let unprobed = |edit: &ZoneEffect<'_>| {
-            WarningCode::NoEffect.about(edit.zone.origin(), self.unprobed(&edit.zone, &edit.added()))
+        let of_zone = |edit: &ZoneEffect<'_>| {
+            let (origin, last) = (edit.zone.origin(), maintenance::loss(effect.before, edit));
+            [WarningCode::UnprobedAddress.about(origin, self.unprobed(edit)), WarningCode::Loss.about(origin, last)]
+                .concat()
         };
-        effect.edits.iter().filter(|edit| edit.zone.has_checks()).flat_map(unprobed).collect()
+        effect
+            .edits
+            .iter()
+            .filter(|edit| edit.zone.has_checks())
+            .flat_map(of_zone)
+            .chain(super::ended_probes::warnings(effect))
+            .collect()
     }
 
     fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {

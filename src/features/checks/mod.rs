@@ -2,6 +2,7 @@
 
 mod certificate;
 mod commands;
+mod ended_probes;
 mod feature;
 mod handlers;
 mod maintenance;

@@ -9,7 +9,8 @@ use crate::admin::Caller;
 use crate::cluster::{Audience, Gauge, Notice, Problem};
 use crate::node::NodeStatus;
 use crate::text::{plural, span};
-use crate::zone::{Name, Record, RecordType, Zone};
+use crate::transaction::ZoneEffect;
+use crate::zone::{CheckRecord, Record, RecordType};
 
 /// The most notices in `status`, and the most warnings about one edit.
 const MAX_NOTICES: usize = 20;
@@ -39,13 +40,20 @@ impl ChecksFeature {
         checks.into_iter().partition(|check| caller.may_read(&zones, &check.zone))
     }
 
-    /// Warnings about the checks and addresses that an edit has added, and that are not probed.
-    pub(super) fn unprobed(&self, zone: &Zone, added: &[Record]) -> Vec<String> {
+    /// Warnings about the checks and addresses that a change has added, and that are not probed.
+    pub(super) fn unprobed(&self, edit: &ZoneEffect<'_>) -> Vec<String> {
         let types = [RecordType::A, RecordType::AAAA, RecordType::ALIAS, RecordType::CHECK];
-        let added = added.iter().filter(|record| types.contains(&record.rtype));
-        let names: BTreeSet<&Name> = added.map(|record| &record.owner).collect();
-        let checks = self.reports_in(zone, zone.checked_names().filter(|name| names.contains(name)), &BTreeSet::new());
-        checks.iter().filter_map(CheckReport::unlisted_warning).take(MAX_NOTICES).collect()
+        // A maintenance or its end must not wait for a confirmation about the probes.
+        let is_maintenance =
+            |it: &Record| matches!(CheckRecord::from_rdata(it.rdata.as_wire()), Some(CheckRecord::Maintenance(_)));
+        let added = edit.added().into_iter().filter(|it| types.contains(&it.rtype) && !is_maintenance(it));
+        let (zone, names) = (&*edit.zone, BTreeSet::from_iter(added.map(|record| record.owner)));
+        let checks = self.reports_in(
+            zone,
+            zone.checked_names().filter(|name| edit.is_created || names.contains(name)),
+            &BTreeSet::new(),
+        );
+        checks.into_iter().filter_map(|check| check.unlisted).take(MAX_NOTICES).collect()
     }
 
     /// The checks that the caller may not read are only counted.

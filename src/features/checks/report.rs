@@ -149,7 +149,7 @@ impl CheckReport {
         unlisted.map(|it| ipnet::IpNet::from(it.address).to_string()).collect()
     }
 
-    pub(super) fn unlisted_warning(&self) -> Option<String> {
+    fn unlisted_warning(&self) -> Option<String> {
         let networks = Some(self.unlisted_networks()).filter(|networks| !networks.is_empty())?;
         let networks = if networks.len() > MAX_LISTED { "NETWORK".to_owned() } else { networks.join(" ") };
         Some(format!(

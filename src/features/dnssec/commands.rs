@@ -7,7 +7,7 @@ use anyhow::{anyhow, ensure};
 use super::handlers::{ROLL_KEY, RollKey, SIGN, SIGNED_ZONES, SignZone, UNSIGN, UnsignZone};
 use super::key_files::read_keys;
 use super::report::SignedZone;
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OutputArgs, ZoneArg, print, span, wrap};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ZoneArg, print, span, wrap};
 use crate::host::wall_ms;
 
 /// The shortest time between changes of a key, in days. A change takes some days.
@@ -99,8 +99,6 @@ pub(crate) struct UnsignArgs {
     now: bool,
     #[command(flatten)]
     control: ControlArgs,
-    #[command(flatten)]
-    confirm: ConfirmArgs,
 }
 
 pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
@@ -131,8 +129,8 @@ pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
             let unsigned = format!("the cluster does not sign {zone}; `grapevine dnssec list` shows the signed zones");
             show(signed.ok_or_else(|| CommandFailure::say(Exit::No, unsigned))?, json)?;
         }
-        DnssecCommand::Unsign(UnsignArgs { zone, now, control, confirm }) => {
-            let request = UnsignZone { now: *now, only_if_safe: !confirm.is_given() };
+        DnssecCommand::Unsign(UnsignArgs { zone, now, control }) => {
+            let request = UnsignZone { now: *now, only_if_safe: !control.confirm.is_given() };
             match control.ask(UNSIGN.with(&Some(request)).of(zone))? {
                 Some(ended) if ended.keys.is_empty() => {
                     print(&format!(

@@ -39,8 +39,8 @@ impl Feature for DnssecFeature {
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
         let created = Vec::from_iter(effect.edits.iter().filter(|it| it.is_created).map(|it| it.zone.origin()));
-        let of_devices = WarningCode::NoEffect.all(self.ended_device_names(&effect.zones, &created));
-        let of_edits = effect.edits.iter().flat_map(|edit| self.of_change(edit));
+        let of_devices = WarningCode::Loss.all(self.of_signed_zones(&effect.zones, &created));
+        let of_edits = effect.edits.iter().flat_map(|edit| self.of_change(&effect.zones, edit));
         of_edits.chain(of_devices.into_iter().map(Diagnostic::restricted)).collect()
     }
 

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::nesting::denied_zones;
 use super::report::SignedZone;
 use super::state::{DnssecFeature, now_s};
+use super::warnings::losses_by_signing;
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller, read};
 use crate::dnssec::{
@@ -117,7 +118,7 @@ pub(crate) async fn sign(
         // The keys of a deleted zone sign the next one, so an import that is repeated finds its own.
         let is_known =
             |text: &String| public_key(text).is_some_and(|key| known.keys.iter().any(|it| it.key.dnskey() == key));
-        let has_other_keys = !request.keys.is_empty() && !request.keys.iter().all(is_known);
+        let has_other_keys = !request.keys.iter().all(is_known);
         if has_other_keys || algorithm.is_some() || request.zone_key {
             return Err(refused(format!(
                 "{origin} has keys already; `grapevine dnssec roll {origin}` starts a key rollover"
@@ -174,13 +175,15 @@ pub(crate) async fn sign(
     if request.denial.is_some() {
         plan.set_ms.denial = set_ms.next(wall_ms());
     }
+    let losses = losses_by_signing(&dnssec.cluster.zones.load(), &plan.origin);
+    caller.confirm(losses.iter().cloned())?;
     let Json(mut report) = if is_foreign {
         dnssec.start_takeover(plan, &caller).await?
     } else {
         dnssec.change(None, plan, "", &caller).await?
     };
     report.notes.extend(left_out);
-    report.record_warnings.extend(dnssec.ended_device_names(&dnssec.cluster.zones.load(), &[&report.zone]));
+    report.record_warnings.extend(losses);
     Ok(Json(report))
 }
 

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use crate::cluster::{Notice, Problem};
 use crate::cluster_state::ClusterSnapshot;
-use crate::zone::{Change, Name, RecordType, Zone};
+use crate::master::RecordWarning;
+use crate::transaction::{Diagnostic, WarningCode, ZoneEffect};
+use crate::zone::{Change, Name, Record, RecordType, Zone};
 
 /// The most zones that one list of warnings names.
 const MAX_WARNINGS: usize = 10;
-/// The types of a delegation and its glue, which belong in the parent zone.
-const OF_DELEGATION: [RecordType; 4] = [RecordType::NS, RecordType::DS, RecordType::A, RecordType::AAAA];
 
 /// The warnings for the zones whose parent is signed, and so proves that they do not exist.
 pub(super) fn denied_zones(zones: &ClusterSnapshot, is_signed: impl Fn(&Zone) -> bool) -> Vec<Notice> {
@@ -17,34 +17,54 @@ pub(super) fn denied_zones(zones: &ClusterSnapshot, is_signed: impl Fn(&Zone) ->
     zones.ordinary_origins().into_iter().filter_map(denied).take(MAX_WARNINGS).collect()
 }
 
-/// The warnings for a new zone. `served` has the zones with their signatures.
-pub(super) fn of_new_zone(served: &ClusterSnapshot, origin: &Name) -> Vec<String> {
-    let Some(parent) = undelegating_parent(served, origin) else { return Vec::new() };
+/// The warnings for a new zone. `zones` are the written ones after the change, and `served` has the signatures.
+pub(super) fn of_new_zone(zones: &ClusterSnapshot, served: &ClusterSnapshot, origin: &Name) -> Vec<Diagnostic> {
+    let Some(parent) = undelegating_parent(zones, origin) else { return Vec::new() };
     let hidden = parent.get(origin.as_wire()).map(|_| {
         format!("{origin} hides the records that {} has at and below that name; move them into it", parent.origin())
     });
-    parent.is_served_signed().then(|| denial(origin, parent).text).into_iter().chain(hidden).collect()
+    let denied = is_signed(served, parent).then(|| denial(origin, parent).text);
+    [WarningCode::NestedZone.about(origin, denied), WarningCode::Loss.about(origin, hidden)].concat()
 }
 
 /// The warnings for an edit that adds records which a child zone hides, or removes the delegation of one.
-pub(super) fn of_edit(served: &ClusterSnapshot, parent: &Zone, changes: &[Change]) -> Vec<String> {
-    let (origin, is_signed) = (parent.origin(), served.get(parent.origin()).is_some_and(|it| it.is_served_signed()));
+pub(super) fn of_edit(zones: &ClusterSnapshot, served: &ClusterSnapshot, edit: &ZoneEffect<'_>) -> Vec<Diagnostic> {
+    let (parent, base) = (&*edit.zone, edit.zone.origin().without_view());
     let warning = |change: &Change| {
-        let owner = change.owner()?;
-        let child = served.find(owner.as_wire()).map(|it| it.origin()).filter(|it| *it != origin && !it.has_view())?;
-        let is_delegated = parent.is_delegated(child);
+        let owner = change.owner()?.without_view();
+        let child = zones.find(owner.as_wire())?.origin();
+        (*child != base && child.is_at_or_below(&base)).then_some(())?;
+        let is_delegated = zones.get(&base).is_some_and(|it| it.is_delegated(child)) || parent.is_overlay();
         match change {
-            Change::Add(record) if is_delegated && OF_DELEGATION.contains(&record.rtype) => None,
+            Change::Add(record) if is_delegated && is_of_delegation(record, &owner, child, parent) => None,
             // The editor need not be allowed to know its name.
-            Change::Add(_) if served.state().private().contains(child) => {
-                Some(format!("{owner} is in a private zone, which hides this record; add it there"))
+            Change::Add(_) if zones.state().private().contains(child) => {
+                Some((true, format!("{owner} is in a private zone, which hides this record; add it there")))
             }
-            Change::Add(_) => Some(format!("{owner} is in the zone {child}, which hides this record; add it there")),
-            _ => (is_signed && !is_delegated && owner == child).then(|| denial(child, parent).text),
+            Change::Add(_) => {
+                Some((true, format!("{owner} is in the zone {child}, which hides this record; add it there")))
+            }
+            _ => (!is_delegated && owner == *child && is_signed(served, parent))
+                .then(|| (false, denial(child, parent).text)),
         }
     };
-    let warnings = changes.iter().filter(|_| !origin.is_root() && !origin.has_view()).filter_map(warning);
-    BTreeSet::from_iter(warnings.take(MAX_WARNINGS)).into_iter().collect()
+    let warnings = edit.changes.iter().filter(|_| !base.is_root()).filter_map(warning);
+    let distinct = BTreeSet::from_iter(warnings.take(MAX_WARNINGS)).into_iter();
+    let warnings = distinct.map(|(is_void, text)| RecordWarning { text, is_void });
+    WarningCode::NestedZone.about_records(parent.origin(), warnings.collect())
+}
+
+/// Whether a record belongs in the parent zone. The checks of a base zone find the addresses that are no glue.
+fn is_of_delegation(record: &Record, owner: &Name, child: &Name, parent: &Zone) -> bool {
+    match record.rtype {
+        RecordType::NS | RecordType::DS => owner == child,
+        RecordType::A | RecordType::AAAA => !parent.is_overlay(),
+        _ => false,
+    }
+}
+
+fn is_signed(served: &ClusterSnapshot, zone: &Zone) -> bool {
+    served.get(zone.origin()).is_some_and(|it| it.is_served_signed())
 }
 
 fn undelegating_parent<'z>(zones: &'z ClusterSnapshot, origin: &Name) -> Option<&'z Zone> {

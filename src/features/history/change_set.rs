@@ -111,9 +111,6 @@ pub struct EditOne {
     /// Whether the added records count as declared, so that a later deployment without them removes them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub declare: bool,
-    /// Start a maintenance even if the name has no other working address.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub accept_loss: bool,
 }
 
 /// The deployment of a zone.
@@ -127,6 +124,10 @@ pub struct DeclareOne {
     /// The name of the text in diagnostics.
     #[serde(default)]
     pub source: Option<String>,
+    /// Whether the zone is private from its creation, as with the comment `; grapevine: [private]` in its text.
+    // Nodes of release 0.2.0 would ignore that comment, but they refuse this field.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub private: bool,
     /// Whether to remove records that were never declared, too.
     #[serde(default)]
     pub prune: bool,
@@ -207,7 +208,7 @@ impl HistoryFeature {
         self.prepare_policy_changes(&request.changes, caller).await?;
         let filters =
             request.changes.iter().filter_map(|it| if let OneChange::Filter(it) = it { Some(it) } else { None });
-        let warnings = WarningCode::NoEffect.all(self.blocking.check_filters(filters.collect()).await?);
+        let warnings = WarningCode::Pending.all(self.blocking.check_filters(filters.collect()).await?);
         let has_settings = request.changes.iter().any(|change| matches!(change, OneChange::Setting(_)));
         let lock =
             if has_settings && caller.may(Needs::Admin, None) { Some(self.settings.lock.lock().await) } else { None };
@@ -235,9 +236,8 @@ impl HistoryFeature {
         }
         let settings = Vec::from_iter(parts.iter().filter_map(setting_of).filter(|_| request.wait == WaitFor::All));
         let transaction = Transaction { parts, dry_run: request.dry_run, source };
-        let options = CommitOptions { wait, lock, ..CommitOptions::default() };
+        let options = CommitOptions { wait, lock, warnings: draft.warnings, ..CommitOptions::default() };
         let mut changed = self.transactions.commit_with(caller, transaction, options).await?;
-        changed.warn(draft.warnings);
         changed.warn(WarningCode::Unconfirmed.all(self.settings.await_use(settings.clone(), request.dry_run).await));
         if !request.dry_run {
             let unvalidated = WarningCode::AffectsClients.all(self.settings.unvalidated_after(&settings).await);
@@ -293,21 +293,21 @@ impl HistoryFeature {
         }
         let config = |change: BlockingChange| Part::Config(change.into());
         Ok(vec![match change {
-            OneChange::Records(EditOne { zone, verb, lines, ttl, expect, declare, accept_loss }) => {
-                let mut part = RecordsRequest { verb, lines, ttl, expect, accept_loss, ..RecordsRequest::default() }
-                    .part(&zone)?;
+            OneChange::Records(EditOne { zone, verb, lines, ttl, expect, declare }) => {
+                let mut part = RecordsRequest { verb, lines, ttl, expect, ..RecordsRequest::default() }.part(&zone)?;
                 if declare && let Part::Records { terms, .. } = &mut part {
                     self.permissions.check_right(caller, Needs::Editor, Some(&zone))?;
                     terms.is_declaring = true;
                 }
                 part
             }
-            OneChange::Declare(DeclareOne { zone, content, source, prune, may_shrink, expect }) => {
+            OneChange::Declare(DeclareOne { zone, content, source, private, prune, may_shrink, expect }) => {
                 // A large zone is parsed only for a client that may deploy it.
                 self.permissions.check_right(caller, Needs::Editor, Some(&zone))?;
                 refuse_packed(&self.cluster.zones.load(), &zone, "a deployment")?;
                 let path = source.unwrap_or_else(|| zone.to_string());
-                let (content, unfit) = blocking(move || parse_zone(&zone, &path, &content)).await??;
+                let (mut content, unfit) = blocking(move || parse_zone(&zone, &path, &content)).await??;
+                content.is_marked_private |= private;
                 draft.warnings.extend(unfit);
                 Part::Declare(Declare { prune, may_shrink, expect, ..Declare::of(content) })
             }

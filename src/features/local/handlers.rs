@@ -239,7 +239,8 @@ pub(super) fn newly_hidden(Effect { parts, zones, edits, .. }: &Effect<'_>) -> V
     let created = edits.iter().filter(|edit| edit.is_created).map(|edit| edit.zone.origin());
     let created = BTreeSet::from_iter(created.flat_map(|origin| [origin.clone(), origin.without_view()]));
     if !created.is_empty() {
-        let is_below = |name: &&Name| successors(Some((*name).clone()), Name::parent).any(|it| created.contains(&it));
+        let is_below =
+            |name: &&Name| successors(Some(name.without_view()), Name::parent).any(|it| created.contains(&it));
         names.extend(local_names(tables).filter(is_below).cloned());
     }
     if names.is_empty() { Vec::new() } else { hidden(zones, names.iter()) }

@@ -79,6 +79,8 @@ impl PowerDnsFeature {
         }
         let options =
             CommitOptions { wait: Some(deadline.wait()), is_deadline: true, lock, ..CommitOptions::default() };
+        // The tools of this API cannot confirm a change, so they get the warnings instead.
+        let caller = &caller.confirmed();
         let commit = self.transactions.commit_with(caller, Transaction::new(parts, source_of(caller)), options);
         let edited = deadline.meet("the change is not stored", commit).await?.into_zone(zone);
         Ok(outcome_headers(zone, &edited.members.unwrap_or_default().pending, &edited.warnings))

@@ -1,5 +1,7 @@
 //! Handlers for secondary zones, whose primary is outside the cluster.
 
+use std::net::SocketAddr;
+
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
@@ -10,11 +12,14 @@ use super::notices::long_silent;
 use super::state::{Ctx, SecondaryFeature};
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller, parse_base_origin, read};
+use crate::blocking::new_policy_zone;
+use crate::cluster::source_of;
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::features::alias::zone_remarks;
 use crate::host::unix_time;
 use crate::inquiry::FailingSecondaries;
-use crate::node::NodeStatus;
+use crate::late_address::is_own;
+use crate::node::{NodeStatus, Part, Transaction};
 use crate::secondary::{MirrorState, MirroredZone, MirroredZoneError, all_mirrored_zones};
 use crate::zone::Name;
 
@@ -71,6 +76,11 @@ pub(crate) async fn mirror(
     }
     let text = format!("{origin} {}", request.primaries.join(","));
     let mut mirror: MirroredZone = text.parse().map_err(|error: MirroredZoneError| invalid(error.to_string()))?;
+    let own = shared.settings.borrow().clone();
+    let is_own = |primary: &SocketAddr| is_own(*primary, &own.own) || own.shared.contains(primary);
+    let itself = || format!("{} is this node itself, so {origin} never arrives", request.primaries.join(", "));
+    let itself = mirror.primaries.iter().all(is_own).then(itself);
+    caller.confirm(itself.into_iter().chain(shared.hidden_by(&caller, &origin).await))?;
     let before = configuration_of(&shared.cluster.zones.load(), &origin);
     let (key, is_catalog) = before.map_or_default(|before| (before.key, before.is_catalog));
     mirror.key = request.key.or(key).filter(|_| !request.no_key);
@@ -113,6 +123,14 @@ pub(crate) async fn mirrors(State(shared): Ctx, caller: Caller) -> Json<Vec<Mirr
 }
 
 impl SecondaryFeature {
+    /// The names that a new secondary zone would hide. A dry run finds them with an empty zone in its place.
+    async fn hidden_by(&self, caller: &Caller, origin: &Name) -> Vec<String> {
+        let creation = Transaction::new(vec![Part::Create(Box::new(new_policy_zone(origin)))], source_of(caller));
+        // It is refused if the zone exists, and then nothing more is hidden.
+        let preview = self.transactions.commit(caller, Transaction { dry_run: true, ..creation }, None).await;
+        preview.map_or_default(|it| it.into_zone(origin).questions())
+    }
+
     /// The secondary zones that this node could not refresh, with the reasons.
     pub(super) fn own_failures(&self) -> Vec<MirrorState> {
         self.mirrors.borrow().iter().take(MAX_FAILURES).cloned().collect()

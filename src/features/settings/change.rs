@@ -18,17 +18,18 @@ use super::state::{Ctx, SettingsFeature};
 use super::validation::check_level;
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, read};
+use crate::cluster::source_of;
 use crate::cluster_state::EntryChange;
 use crate::encryption::HIDDEN;
 use crate::host::wall_ms;
+use crate::node::{Part, Transaction};
 use crate::settings::{
     ClusterSetting, ListEdit, RivalSettings, Setting, SettingChange, SettingLog, ValueSource, elements, list,
 };
 use crate::tables::OrderedSet;
 use crate::transaction::{Diagnostic, WarningCode};
+use crate::zone::catalog_name;
 
-/// The status with which a change that causes a loss, or cannot take effect, is refused until the user confirms it.
-pub(crate) const WOULD_LOSE: StatusCode = StatusCode::PRECONDITION_REQUIRED;
 /// The setting whose new values are tested before they are stored.
 pub(crate) const SERVICE: &str = "dns.service";
 /// The maximum size of a value. Members send their values to each other in one message.
@@ -204,10 +205,14 @@ impl SettingsFeature {
         caller: &Caller,
     ) -> Result<ChangedSetting, ApiError> {
         let guard = self.lock.lock().await;
-        let CheckedSetting { change, entry, warning, losses } =
-            self.check_setting(wanted()?, accept_loss, caller).await?;
+        let caller = &if accept_loss { caller.confirmed() } else { caller.clone() };
+        let CheckedSetting { change, entry, warning, mut losses } =
+            self.check_setting(wanted()?, false, caller).await?;
         if let Some(entry) = entry {
-            self.transactions.commit_config(caller, entry, None).await?;
+            let transaction = Transaction::new(vec![Part::from(entry)], source_of(caller));
+            losses.extend(
+                self.transactions.commit(caller, transaction, None).await?.into_zone(&catalog_name()).questions(),
+            );
         }
         drop(guard);
         let spread = self.spread_of(change).await;
@@ -280,8 +285,8 @@ impl SettingsFeature {
         let [seen, wanted] = [&stored, &change.value].map(|value| value.as_deref().or(default.as_deref()));
         losses.extend(self.without_effect(key, change.value.as_deref(), seen));
         losses.extend(self.silent_upstreams(&change).await);
-        if !accept_loss && !losses.is_empty() {
-            return Err(ApiError::new(WOULD_LOSE, format!("nothing was changed, because {}", losses.join("; "))));
+        if !accept_loss {
+            caller.confirm(losses.iter().cloned())?;
         }
         if let Some(validator) = &validator
             && let Some(reason) = validator.refusal(&change).await
@@ -295,7 +300,7 @@ impl SettingsFeature {
             edit: ListEdit::between(seen, wanted),
             default: default.clone(),
         });
-        let warning = readable.or(of_clients).or(WarningCode::NoEffect.all(self.awaited_device(&change)).pop());
+        let warning = readable.or(of_clients).or(WarningCode::Pending.all(self.awaited_device(&change)).pop());
         Ok(CheckedSetting { change, entry, warning, losses })
     }
 

@@ -2,10 +2,10 @@
 
 use std::fmt::Write;
 
-use super::change::{CHANGE_SETTING, ChangeSetting, ChangedSetting, UNDO_SETTING, UndoSetting, WOULD_LOSE};
+use super::change::{CHANGE_SETTING, ChangeSetting, ChangedSetting, UNDO_SETTING, UndoSetting};
 use super::report::{SETTINGS, SETTINGS_LOG, SettingOnNode, SettingReport, SettingsReport};
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OutputArgs, ShowArgs, ago, warn};
-use crate::client::{ClientError, ControlClient};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ShowArgs, ago, ask, warn};
+use crate::client::ControlClient;
 use crate::config::{is_setting, unknown_setting};
 use crate::encryption::without_secrets;
 use crate::host::wall_ms;
@@ -96,8 +96,6 @@ struct ChangeArgs {
     #[arg(long, value_name = "LEVEL", value_parser = ["all"])]
     wait: Option<String>,
     #[command(flatten)]
-    confirm: ConfirmArgs,
-    #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
     json: JsonArgs,
@@ -128,9 +126,8 @@ pub(crate) fn run(args: &SettingsArgs) -> Result<Exit, CommandFailure> {
         }
         Some(SettingsCommand::Reset(reset)) => reset.change.request(&ChangeSetting::of(&reset.key)),
         Some(SettingsCommand::Undo(UndoArgs { key, change })) => {
-            let made = confirmed(&change.control.client()?, &change.confirm, async |client, accept_loss| {
-                client.send(UNDO_SETTING.with(&UndoSetting { key: key.clone(), accept_loss })).await
-            })?;
+            let request = UndoSetting { key: key.clone(), accept_loss: change.control.confirm.is_given() };
+            let made = change.control.ask(UNDO_SETTING.with(&request))?;
             made.warnings.iter().for_each(warn);
             change.report(&made)
         }
@@ -153,7 +150,7 @@ fn print_list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
 
 impl ChangeArgs {
     fn request(&self, request: &ChangeSetting) -> Result<Exit, CommandFailure> {
-        self.report(&change_as(&self.control.client()?, &self.confirm, request)?)
+        self.report(&change_as(&self.control.client()?, request)?)
     }
 
     /// Prints which nodes use a change.
@@ -164,26 +161,11 @@ impl ChangeArgs {
 }
 
 /// Changes a setting, and prints the warnings.
-pub(crate) fn change_as(
-    client: &ControlClient,
-    confirm: &ConfirmArgs,
-    request: &ChangeSetting,
-) -> Result<ChangedSetting, CommandFailure> {
-    let made = confirmed(client, confirm, async |client, accept_loss| {
-        client.send(CHANGE_SETTING.with(&ChangeSetting { accept_loss, ..request.clone() })).await
-    })?;
+pub(crate) fn change_as(client: &ControlClient, request: &ChangeSetting) -> Result<ChangedSetting, CommandFailure> {
+    let request = ChangeSetting { accept_loss: client.has_consent(), ..request.clone() };
+    let made = ask(client.send(CHANGE_SETTING.with(&request)))?;
     made.warnings.iter().for_each(warn);
     Ok(made)
-}
-
-/// Makes a change. If clients would lose something, a user has to accept that first.
-pub(crate) fn confirmed<T>(
-    client: &ControlClient,
-    confirm: &ConfirmArgs,
-    change: impl AsyncFn(&ControlClient, bool) -> Result<T, ClientError>,
-) -> Result<T, CommandFailure> {
-    let question = (WOULD_LOSE.as_u16(), "Change it anyway?", "nothing was changed");
-    confirm.send(question, async |accept| change(client, accept).await)
 }
 
 fn told(change: &ClusterSetting) -> String {

@@ -50,7 +50,7 @@ impl Feature for SettingsFeature {
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
-        WarningCode::NoEffect.all(newly_hidden_routes(effect)).into_iter().map(Diagnostic::restricted).collect()
+        WarningCode::Loss.all(newly_hidden_routes(effect)).into_iter().map(Diagnostic::restricted).collect()
     }
 
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {

@@ -8,17 +8,21 @@ use crate::net::{network, reverse_zones, unmapped};
 use crate::observation::OwnName;
 use crate::settings::strings;
 use crate::transaction::Effect;
-use crate::zone::{Name, RecordType};
+use crate::zone::{Change, Name, RecordType};
 
 /// The most warnings about routes at a time.
 const MAX_WARNINGS: usize = 10;
 
-/// The warnings about the routes that new zones hide.
-pub(super) fn newly_hidden_routes(Effect { zones, edits, .. }: &Effect<'_>) -> Vec<String> {
-    let created = BTreeSet::from_iter(edits.iter().filter(|edit| edit.is_created).map(|edit| edit.zone.origin()));
-    let settings = (!created.is_empty()).then(|| zones.state().decisions().settings());
+/// The warnings about the routes that new zones hide, or zones that have lost a delegation.
+pub(super) fn newly_hidden_routes(Effect { before, zones, edits, .. }: &Effect<'_>) -> Vec<String> {
+    let removes_ns = |change: &Change| !matches!(change, Change::Add(_)) && change.rtype() == Some(RecordType::NS);
+    let hiding = edits.iter().filter(|edit| edit.is_created || edit.changes.iter().any(removes_ns));
+    let origins = BTreeSet::from_iter(hiding.map(|edit| edit.zone.origin()));
+    let settings = (!origins.is_empty()).then(|| zones.state().decisions().settings());
     let routes = settings.and_then(|it| it.usable_value("resolver.routes", |_| true));
-    hidden_routes(strings(routes.as_deref()), zones, |origin| created.contains(origin))
+    let hidden = |zones| hidden_routes(strings(routes.as_deref()), zones, |origin| origins.contains(origin));
+    let known = hidden(before);
+    hidden(zones).into_iter().filter(|warning| !known.contains(warning)).collect()
 }
 
 /// The warnings about those routes that are hidden, at least in part by a zone that `is_reported`.

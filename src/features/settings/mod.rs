@@ -15,9 +15,7 @@ mod without_effect;
 
 pub(crate) use change::{CHANGE_SETTING, SERVICE};
 pub use change::{ChangeSetting, ChangedSetting, UndoSetting};
-pub(crate) use commands::{change_as, confirmed};
-
-pub(crate) use change::WOULD_LOSE;
+pub(crate) use commands::change_as;
 pub use report::SettingsReport;
 pub(crate) use report::{SETTINGS, SETTINGS_LOG, addresses};
 pub use state::SharedSettings;

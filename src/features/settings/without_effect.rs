@@ -45,7 +45,8 @@ impl SettingsFeature {
     /// The warning about a name in `queries.ignore-clients` that no device has yet.
     pub(super) fn awaited_device(&self, change: &ClusterSetting) -> Option<String> {
         let (ClusterSetting { key, value, .. }, zones) = (change, self.served.0.load());
-        let is_unknown = |text: &String| matches!(GroupMember::read(text), Some(GroupMember::Device(name)) if zones.state().blocking().device(&name).is_none());
+        let is_unknown =
+            |text: &String| GroupMember::read(text).is_some_and(|it| zones.state().blocking().is_unknown_device(&it));
         let name = strings(value.as_deref().filter(|_| key == "queries.ignore-clients")).find(is_unknown)?;
         Some(format!("{name} in {key} has no effect yet: no device has that name; `grapevine device set` names one"))
     }

@@ -67,6 +67,7 @@ pub(crate) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Resu
     if let Some(message) = scope.misfit(&name) {
         return Err(refuse(message));
     }
+    caller.confirm(scope.warning(&[]))?;
     let secret = PREFIX.to_owned() + &BASE64URL_NOPAD.encode(&random::<[u8; 32]>());
     let token = Token::new(name, scope, &secret);
     shared.transactions.commit_config(&caller, RowChange::insert(&token).into(), None).await?;

@@ -3,9 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::handlers::{LIST_VIEWS, ViewReport, ViewRequest, ViewVerb};
-use crate::cli::{
-    CommandFailure, ConfirmArgs, Exit, OutputArgs, TextTable, ask, change_set, print, print_json, print_set, warn,
-};
+use crate::cli::{CommandFailure, Exit, OutputArgs, TextTable, ask, change_set, print, print_json, print_set, warn};
 use crate::client::{ClientError, ControlClient};
 use crate::cluster::ZONES;
 use crate::node::WaitFor;
@@ -35,12 +33,7 @@ pub(crate) enum ViewCommand {
     #[command(mut_arg("networks", |networks| networks.required(true)))]
     Set(ViewArgs),
     /// Removes networks from a view; without any, removes the view with its records and local names
-    Remove {
-        #[command(flatten)]
-        view: ViewArgs,
-        #[command(flatten)]
-        confirm: ConfirmArgs,
-    },
+    Remove(ViewArgs),
 }
 
 #[derive(clap::Args, Debug)]
@@ -60,8 +53,9 @@ pub(crate) fn run(command: &ViewCommand) -> Result<Exit, CommandFailure> {
         ViewCommand::Show { name, output } => show(name, output).map(|()| Exit::Ok),
         ViewCommand::Add(view) => view.send(ViewVerb::Add),
         ViewCommand::Set(view) => view.send(ViewVerb::Set),
-        ViewCommand::Remove { view, .. } if !view.networks.is_empty() => view.send(ViewVerb::Remove),
-        ViewCommand::Remove { view, confirm } => {
+        ViewCommand::Remove(view) if !view.networks.is_empty() => view.send(ViewVerb::Remove),
+        ViewCommand::Remove(view) => {
+            let confirm = &view.output.control.confirm;
             if confirm.asks() {
                 confirm.ask(
                     &format!("Remove the view {} with its records and local names?", view.name),

@@ -158,7 +158,7 @@ impl ViewsFeature {
             }
         };
         warnings.extend(
-            WarningCode::NoEffect
+            WarningCode::Pending
                 .all(is_empty.then(|| format!("the view {name} has no network, so only access rules can select it"))),
         );
         Ok(vec![Part::from(EntryChange::View(edit))])

@@ -1,6 +1,7 @@
 //! Warnings about views, for `status` and after edits.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::state::ViewsFeature;
 use crate::admin::Remedy;
@@ -8,10 +9,10 @@ use crate::cluster::{Notice, Problem};
 use crate::cluster_state::ClusterSnapshot;
 use crate::features::local::local_names;
 use crate::local::has_addresses;
-use crate::master::record_warnings;
+use crate::master::{RecordWarning, record_warnings};
 use crate::node::Part;
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
-use crate::view::{fallen_serials, overlay_obstacle, preview};
+use crate::view::{ViewRefusal, fallen_serials, overlay_obstacle, preview};
 use crate::zone::{
     ADDRESS_FAMILY, Change, Name, NameEntry, Record, RecordType, ViewName, Zone, ZoneSet, is_wire_occluded,
 };
@@ -89,12 +90,15 @@ impl ViewsFeature {
             let obstacle = overlay_obstacle(&edit.zone, zones, zones.views(), zones.state().secondaries());
             if let Some(reason) = obstacle.filter(|_| edit.zone.written_count() > 0) {
                 let text = format!("the records of {origin} are not served: {}", reason.with_remedy());
-                found.extend(WarningCode::NoEffect.about(origin, [text]));
+                let can_follow = matches!(reason, ViewRefusal::NoSuchView(_) | ViewRefusal::NoBase(_));
+                found.extend(
+                    if can_follow { WarningCode::Pending } else { WarningCode::NoEffect }.about(origin, [text]),
+                );
                 continue;
             }
             let previewed = || Some(preview(zones.get(&origin.without_view()), &edit.zone));
             let Some(served) = (if effect.dry_run { previewed() } else { self.served_zone(origin) }) else { continue };
-            found.extend(WarningCode::ViewMismatch.about(origin, self.mismatches(zones, edit, &served)));
+            found.extend(WarningCode::ViewMismatch.about_records(origin, self.mismatches(zones, edit, &served)));
         }
         let changed =
             BTreeSet::from_iter(effect.edits.iter().filter(|it| !it.changes.is_empty()).map(|it| it.zone.origin()));
@@ -109,16 +113,17 @@ impl ViewsFeature {
         if effect.undoes_rows() {
             let known = BTreeSet::from_iter(names_without_view(effect.before));
             let restored = names_without_view(&effect.zones).filter(|it| !known.contains(it)).take(MAX_WARNINGS);
-            found.extend(WarningCode::NoEffect.all(restored).into_iter().map(Diagnostic::restricted));
+            found.extend(WarningCode::Pending.all(restored).into_iter().map(Diagnostic::restricted));
         }
         found.extend(serial_warnings(effect));
         found.extend(effect.edits.iter().flat_map(|edit| outdated_checks(effect, edit)));
-        let orphans = |zone| WarningCode::NoEffect.about(zone, remaining_overlays(&effect.zones, zone));
+        found.extend(effect.edits.iter().flat_map(|edit| hidden_overlays(effect, edit)));
+        let orphans = |zone| WarningCode::Pending.about(zone, remaining_overlays(&effect.zones, zone));
         found.into_iter().chain(effect.deleted().flat_map(orphans).map(Diagnostic::restricted)).collect()
     }
 
     /// Likely mistakes in records that were added to an overlay, judged by the view's whole zone.
-    fn mismatches(&self, zones: &ZoneSet, edit: &ZoneEffect<'_>, served: &Zone) -> Vec<String> {
+    fn mismatches(&self, zones: &ZoneSet, edit: &ZoneEffect<'_>, served: &Zone) -> Vec<RecordWarning> {
         let (overlay, added) = (&*edit.zone, &edit.added());
         let mut found = BTreeSet::from_iter(self.flaws(overlay.origin(), served));
         let base = zones.get(served.origin());
@@ -127,7 +132,6 @@ impl ViewsFeature {
             let in_base = base.and_then(|base| base.get(name.as_wire()));
             let is_unchecked =
                 in_base.is_some_and(|it| it.check().is_some()) && own.is_none_or(|it| it.check().is_none());
-            let is_occluded = is_wire_occluded(served, name.as_wire()) && !is_wire_occluded(overlay, owner.as_wire());
             found.extend(match *rtype {
                 RecordType::CHECK => own.and_then(|own| Some(own.check_flaws().first()?.to_string())),
                 RecordType::HIDE if in_base.is_none() => Some(format!("the base has no records at {name} to hide")),
@@ -140,9 +144,6 @@ impl ViewsFeature {
                 {
                     Some(format!("the record replaces the base's CNAME, so {name} has no address"))
                 }
-                _ if is_occluded => {
-                    Some(format!("{name} is below a delegation or a DNAME of the base, so it can only be glue"))
-                }
                 _ if is_unchecked && ADDRESS_FAMILY.contains(rtype) => Some(format!(
                     "the health check of {name} covers only the base's addresses; `grapevine check add {owner}` \
                      checks these"
@@ -151,7 +152,8 @@ impl ViewsFeature {
             });
         }
         let added = Vec::from_iter(added.iter().map(|it| Record { owner: it.owner.without_view(), ..it.clone() }));
-        found.into_iter().take(MAX_WARNINGS).chain(record_warnings(served, &Vec::from_iter(&added))).collect()
+        let found = found.into_iter().take(MAX_WARNINGS).map(|text| RecordWarning { text, is_void: false });
+        found.chain(record_warnings(served, &Vec::from_iter(&added))).collect()
     }
 
     /// A warning if a removal from an overlay had no effect because the records are in the base.
@@ -202,6 +204,25 @@ fn outdated_checks(Effect { before, zones, .. }: &Effect<'_>, edit: &ZoneEffect<
     WarningCode::ViewMismatch.about(origin, all.take(MAX_WARNINGS)).into_iter().map(Diagnostic::restricted).collect()
 }
 
+/// The warnings about the records of views that a new zone or a new delegation in their base hides.
+fn hidden_overlays(Effect { before, zones, .. }: &Effect<'_>, edit: &ZoneEffect<'_>) -> Vec<Diagnostic> {
+    let origin = edit.zone.origin();
+    let delegated = edit.added().into_iter().filter(|it| it.rtype == RecordType::NS).map(|it| it.owner);
+    let cuts =
+        BTreeSet::from_iter(delegated.chain(edit.is_created.then(|| origin.clone())).filter(|it| !it.has_view()));
+    let warning = |cut: &Name| {
+        // The apex of an existing zone, or a delegation that exists, hides nothing new.
+        let parent = before.find(cut.as_wire()).filter(|it| it.origin() != cut && !it.is_delegated(cut))?;
+        let has_records = |overlay: &&Arc<Zone>| {
+            cut.in_view(overlay.origin().view().as_ref()).is_ok_and(|name| overlay.get(name.as_wire()).is_some())
+        };
+        let overlay = zones.overlays_of(parent.origin()).find(has_records)?.origin();
+        Some(format!("{cut} hides the records that {overlay} has at and below that name; move or remove them"))
+    };
+    let texts = cuts.iter().filter_map(warning).take(MAX_WARNINGS);
+    WarningCode::Loss.about(origin, texts).into_iter().map(Diagnostic::restricted).collect()
+}
+
 fn retransfer_advice(overlay: &Name, serial: u32) -> String {
     format!(
         "secondaries of {overlay} can have a higher serial than its current one, {serial}, and then keep their old \
@@ -227,5 +248,5 @@ fn remaining_overlays(zones: &ClusterSnapshot, origin: &Name) -> Option<String> 
 
 fn name_server_warnings(zone: &Zone) -> Vec<String> {
     let records = Vec::from_iter(zone.apex().get(RecordType::NS).into_iter().flat_map(|it| it.records(zone.origin())));
-    record_warnings(zone, &Vec::from_iter(&records))
+    record_warnings(zone, &Vec::from_iter(&records)).into_iter().map(|warning| warning.text).collect()
 }

@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 use super::state::{Ctx, ZonesFeature};
 use crate::admin::api_request::{ApiRequest, post};
-use crate::admin::{ApiCall, ApiError, Caller, parse_origin};
+use crate::admin::{ApiCall, ApiError, Caller, NEEDS_CONFIRMATION, parse_origin};
 use crate::cluster::{Answers, DecisionReport, others};
 use crate::inquiry::{ApproveFile, DecisionOutcome, ListHeldFiles, RejectFile};
 use crate::node::{NodeStatus, REQUEST_TIMEOUT};
@@ -38,7 +38,7 @@ pub(crate) async fn approve(
 ) -> Result<Json<DecisionReport>, ApiError> {
     let origin = parse_origin(&origin)?;
     let before = Arc::clone(&shared.cluster.zones.load());
-    let mut report = shared.decide(&origin, Decision::Approve, query.0).await?;
+    let mut report = shared.decide(&origin, Decision::Approve, query.0, &caller).await?;
     if before.get(&origin).is_some() && shared.cluster.zones.load().get(&origin).is_none() {
         report.warnings = shared.transactions.finish_deletion(&caller, origin.clone(), &before).await;
         let members = shared.transactions.await_members(catalog_name(), ALL_MEMBERS).await;
@@ -52,10 +52,11 @@ pub(crate) const REJECT_FILE: ApiRequest<(), DecisionReport> =
 
 pub(crate) async fn reject(
     State(shared): Ctx,
+    caller: Caller,
     origin: Path<String>,
     query: Query<DecisionQuery>,
 ) -> Result<Json<DecisionReport>, ApiError> {
-    shared.decide(&parse_origin(&origin)?, Decision::Reject, query.0).await.map(Json)
+    shared.decide(&parse_origin(&origin)?, Decision::Reject, query.0, &caller).await.map(Json)
 }
 
 impl ZonesFeature {
@@ -64,8 +65,9 @@ impl ZonesFeature {
         origin: &Name,
         decision: Decision,
         query: DecisionQuery,
+        caller: &Caller,
     ) -> Result<DecisionReport, ApiError> {
-        let may_delete = query.delete.is_some_and(|value| value != "false");
+        let may_delete = caller.is_confirmed() || query.delete.is_some_and(|value| value != "false");
         let node_status = self.cluster.node_status().await;
         let node = match query.node {
             Some(node) => node,
@@ -88,7 +90,7 @@ impl ZonesFeature {
                     "the file of zone {origin} is missing on {node}; approving that deletes the zone and its {records} \
                      records on every node"
                 );
-                Err(ApiError::new(StatusCode::PRECONDITION_REQUIRED, message))
+                Err(ApiError::new(NEEDS_CONFIRMATION, message))
             }
         }
     }
@@ -135,7 +137,7 @@ impl ZonesFeature {
 
 /// The request to decide about the held file of a zone: the one on this node, or else the one on `node`, which can be
 /// omitted if there is only one. Without `may_delete` a missing file is not approved, because that deletes the zone on
-/// every node. The refusal then has the status [`WOULD_DELETE`](crate::client::WOULD_DELETE).
+/// every node. The refusal then has the status [`NEEDS_CONFIRMATION`].
 pub fn decision_request(
     origin: &Name,
     decision: Decision,

@@ -36,6 +36,10 @@ pub struct DeclareRequest {
     pub source: Option<String>,
     /// Whether to only create the zone. Then nothing is declared, and users may change all of it.
     pub only_create: bool,
+    /// Whether the zone is private from its creation, as with the comment `; grapevine: [private]` in its text.
+    // Nodes of release 0.2.0 would ignore that comment, but they refuse this field.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub private: bool,
     /// Whether to remove records that were never declared, too.
     pub prune: bool,
     /// Whether to continue even if much of the zone would be removed.
@@ -90,7 +94,8 @@ pub(crate) async fn declare(
         let request: DeclareRequest = read(&body)?;
         parse_zone(&zone, request.source.as_deref().unwrap_or("content"), &request.content).map(|it| (request, it))
     };
-    let (request, (content, unfit)) = blocking(parse).await??;
+    let (request, (mut content, unfit)) = blocking(parse).await??;
+    content.is_marked_private |= request.private;
     let DeclareRequest { only_create, prune, may_shrink, dry_run, expect, .. } = request;
     let wait = parse_wait(request.wait, request.timeout.as_deref())?;
     let preview = (only_create && dry_run).then(|| {

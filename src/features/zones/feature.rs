@@ -124,7 +124,7 @@ impl Feature for ZonesFeature {
         effect
             .edits
             .iter()
-            .flat_map(|edit| warnings::of_records(edit).into_iter().chain(self.without_rules(edit)))
+            .flat_map(|edit| warnings::of_records(effect, edit).into_iter().chain(self.without_rules(edit)))
             .chain(warnings::of_ttls(effect))
             .collect()
     }

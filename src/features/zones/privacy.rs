@@ -54,7 +54,8 @@ pub(super) async fn set(
     let zones = ClusterSnapshot::clone(&shared.cluster.zones.load());
     let was_private = zones.state().private().contains(&origin);
     if !was_private && !in_advance && zones.is_vacant(&origin) && zones.overlays_of(&origin).next().is_none() {
-        return Err(CommandError::NoSuchZone(origin).into());
+        private.ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
+        caller.confirm([format!("there is no zone {origin}; it would be private once it is created")])?;
     }
     if private {
         let status = shared.cluster.node_status().await;
@@ -63,11 +64,23 @@ pub(super) async fn set(
             return Err(ApiError::new(StatusCode::CONFLICT, format!("{origin} cannot be private: {reason}")));
         }
     }
+    caller.confirm(broken_aliases(&zones, &origin).filter(|_| private && !was_private))?;
     let origins = (private || was_private).then(|| origin.clone());
     let change = EntryChange::Rows(ZonePrivacy::changes(origins, private, zones.state().tables()));
     let members = shared.transactions.commit_config(&caller, change, Some(ALL_MEMBERS)).await?;
     let rules = shared.cluster.decisions().access().query_rules(&origin).map(ToString::to_string).collect();
     Ok((members, Json(PrivacyReport { origin, private, rules })))
+}
+
+/// The warnings about public aliases that lose their addresses if their target's zone becomes private.
+fn broken_aliases(zones: &ClusterSnapshot, origin: &Name) -> impl Iterator<Item = String> {
+    let is_public = |zone: Name| zone != *origin && !zones.state().private().contains(&zone);
+    let others =
+        zones.of_kinds(|_| true).filter(move |zone| zone.has_aliases() && is_public(zone.origin().without_view()));
+    let aliases = others.flat_map(|zone| zone.aliases());
+    let into_zone =
+        aliases.filter(move |it| zones.find(it.target.as_wire()).is_some_and(|zone| zone.origin() == origin));
+    into_zone.map(|alias| format!("the alias {} loses the addresses of {}", alias.owner, alias.target))
 }
 
 /// Why a zone would stay public, or needs no protection. `older` are the members of the previous release.

@@ -62,9 +62,6 @@ pub struct RecordsRequest {
     /// concurrent replacement in its RRset is a conflict.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub seen: String,
-    /// Start a maintenance even if the name has no other working address.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub accept_loss: bool,
     /// The author of the edit, for the zone's history.
     pub who: Option<String>,
     /// The reason, for the zone's history.
@@ -129,8 +126,7 @@ impl RecordsRequest {
         let edited = BTreeSet::from_iter(seen.iter().filter(|it| removed.contains(it)).map(|it| (&it.owner, it.rtype)));
         let stated = added.filter(|key| is_probe(key) || edited.contains(&(&key.owner, key.rtype)));
         replaced.extend(stated.map(|key| (key.owner, key.rtype)));
-        let (expect, accepts_loss) = (self.expect, self.accept_loss);
-        let terms = EditTerms { whole: replaced, expect, seen, accepts_loss, ..EditTerms::default() };
+        let terms = EditTerms { whole: replaced, expect: self.expect, seen, ..EditTerms::default() };
         Ok(Part::Records { zone: zone.clone(), changes, serial, terms })
     }
 

@@ -33,9 +33,6 @@ pub(crate) struct TextEdit {
     /// Whether to only report the changes.
     #[serde(default)]
     dry_run: bool,
-    /// Start a maintenance even if the name has no other working address.
-    #[serde(default)]
-    accept_loss: bool,
     /// The members to wait for.
     #[serde(default)]
     wait: WaitFor,
@@ -55,7 +52,7 @@ pub(super) async fn edit_text(
     let served = served.ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
     refuse_packed(&zones, &origin, "an edit of its text")?;
     let compare = move || {
-        let TextEdit { base, content, dry_run, accept_loss, wait } = read(&body)?;
+        let TextEdit { base, content, dry_run, wait } = read(&body)?;
         let (base, _) = parse_zone(served.origin(), "the earlier text", &base)?;
         let (content, skipped) = parse_zone(served.origin(), "line", &content)?;
         let mut theirs = if base.soa().serial == served.soa().serial { Vec::new() } else { base.diff(&served) };
@@ -63,7 +60,7 @@ pub(super) async fn edit_text(
         theirs.retain(|change| *served.origin() != policy_zone() || row_of(change).is_none());
         let changes = base.diff(&content);
         let raised = serial_gt(content.soa().serial, base.soa().serial).then_some(content);
-        let terms = EditTerms { accepts_loss: accept_loss || dry_run, ..EditTerms::replacing(&changes) };
+        let terms = EditTerms::replacing(&changes);
         Ok::<_, ApiError>((changes, terms, raised, theirs, skipped, dry_run, wait))
     };
     let (changes, terms, raised, theirs, skipped, dry_run, wait) = blocking(compare).await??;

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 
 use super::privacy::without_clients;
 use super::state::ZonesFeature;
-use crate::master::{record_warnings, zone_warnings};
+use crate::master::{hidden_by_delegations, record_warnings, zone_warnings};
 use crate::node::Part;
 use crate::text::plural;
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
@@ -17,24 +17,30 @@ use crate::zone::{Change, Name, RecordType};
 const MAX_TTL_WARNINGS: usize = 10;
 
 /// Likely mistakes in a new zone, or in the records that an edit has added. Views check their overlays.
-pub(super) fn of_records(edit: &ZoneEffect<'_>) -> Vec<Diagnostic> {
-    let ZoneEffect { zone, changes, is_created, .. } = edit;
+pub(super) fn of_records(effect: &Effect<'_>, edit: &ZoneEffect<'_>) -> Vec<Diagnostic> {
+    let (ZoneEffect { zone, changes, is_created, .. }, added) = (edit, edit.added());
+    let (origin, mut added) = (zone.origin(), Vec::from_iter(&added));
     let mut found = match (is_created, zone.is_overlay()) {
-        (true, _) => zone_warnings(zone),
-        (false, false) => record_warnings(zone, &Vec::from_iter(&edit.added())),
+        (true, _) => WarningCode::SuspiciousRecord.about(origin, zone_warnings(zone)),
+        (false, false) => WarningCode::SuspiciousRecord.about_records(origin, record_warnings(zone, &added)),
         (false, true) => Vec::new(),
     };
+    // A child zone of the cluster has hidden those records already.
+    added.retain(|it| it.rtype == RecordType::NS && effect.before.get(&it.owner).is_none());
+    let hidden = effect.before.get(origin).map_or_default(|before| hidden_by_delegations(before, zone, &added));
+    found.extend(WarningCode::Loss.about(origin, hidden));
     let digests = zone.apex().get(RecordType::ZONEMD).filter(|_| !zone.is_signed());
-    if digests.is_some_and(|all| !all.rdatas().any(|rdata| zone.can_compute_digest(rdata)))
+    let serial = effect.before.get(origin).map(|before| before.soa().serial.to_be_bytes());
+    let was_served = |rdata: &[u8]| serial.is_some_and(|serial| rdata.starts_with(&serial));
+    if digests.is_some_and(|all| all.rdatas().any(was_served) && !all.rdatas().any(|it| zone.can_compute_digest(it)))
         && changes.iter().any(|it| it.rtype() != Some(RecordType::ZONEMD))
     {
-        let origin = zone.origin();
-        found.push(format!(
+        found.extend(WarningCode::Loss.about(origin, [format!(
             "the nodes cannot compute the ZONEMD record of {origin}, so it is not served after this edit; compute it \
              again, or remove it"
-        ));
+        )]));
     }
-    WarningCode::SuspiciousRecord.about(zone.origin(), found)
+    found
 }
 
 /// The RRsets in which an edit has changed the TTL of records that it does not name.
@@ -75,7 +81,7 @@ impl ZonesFeature {
         let (decisions, origin) = (self.cluster.decisions(), zone.origin().without_view());
         let access = decisions.access();
         let is_closed = *is_created && access.private.contains(&origin) && access.query_rules(&origin).next().is_none();
-        WarningCode::NoEffect.about(zone.origin(), is_closed.then(|| without_clients(&origin)))
+        WarningCode::Pending.about(zone.origin(), is_closed.then(|| without_clients(&origin)))
     }
 
     /// The warnings about zones that differ from a shared file after an edit. The text of a deployment can be that file.

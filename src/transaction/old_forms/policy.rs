@@ -45,7 +45,7 @@ fn refusal(unread: &[IgnoredRecord]) -> ApiError {
 }
 
 fn not_removed(text: Option<String>) -> Vec<Diagnostic> {
-    WarningCode::NoEffect.about(&policy_zone(), text).into_iter().map(Diagnostic::restricted).collect()
+    WarningCode::IgnoredInput.about(&policy_zone(), text).into_iter().map(Diagnostic::restricted).collect()
 }
 
 impl Transactions {

@@ -11,16 +11,20 @@ use crate::support::web_server::{Behaviour, WebServer};
 fn a_check_can_be_added_permitted_changed_and_removed() {
     let (cluster, port, [dead, alive]) = (cluster_with_pages(1), free_address().port(), ["127.0.68.1", "127.0.68.2"]);
     let await_answer = |expected: &[&str]| cluster.await_answer("www.example.test.", RecordType::A, expected);
-    let _server = WebServer::start(dead, port, Behaviour::Status(503));
+    let _servers = [(dead, 503), (alive, 200)].map(|(it, status)| WebServer::start(it, port, Behaviour::Status(status)));
     cluster.nodes[0].told(&["record", "set", ORIGIN, "www", "A", dead, alive]);
     let browser = logged_in(&cluster.nodes[0], "admin", "checks");
     browser.press("Add check");
     browser.select("Protocol", "HTTP");
     browser.submit(&[("Name", "www.example.test"), ("Port", &port.to_string()), ("Options", "interval=1s")], "Save");
-    browser.await_text("toast", "chooses “Allow probes”");
+    browser.await_text("dialog", "has private addresses");
+    browser.press("Allow probes");
+    await_answer(&[alive]);
+    cluster.nodes[0].told(&["settings", "remove", "checks.networks", &format!("{alive}/32"), "--yes"]);
+    browser.await_text("main", "chooses “Allow probes”");
     assert_worded(&browser);
     browser.press("Allow probes*");
-    await_answer(&[alive]);
+    until("the permission", || cluster.nodes[0].told(&["settings", "show", "checks.networks"]).contains(alive));
     browser.await_text("main", "HTTP status 503");
     browser.await_text("main", "node1");
 

@@ -68,7 +68,7 @@ fn every_page_is_accessible_and_fits_a_phone() {
     add_person(&cluster.nodes[0], "ops", "admin");
     cluster.nodes[0].told(&["settings", "set", "queries.keep", "7d"]);
     cluster.nodes[0].told(&["block", "ads.example"]);
-    cluster.nodes[0].told(&["record", "add", ORIGIN, "pool A 127.0.68.1\npool CHECK tcp:80"]);
+    cluster.nodes[0].told(&["record", "add", ORIGIN, "pool A 127.0.68.1\npool CHECK tcp:80", "--yes"]);
     let long = "a-long-label-".repeat(4) + "x";
     command(
         &cluster.nodes[0],

@@ -24,7 +24,10 @@ fn a_viewer_has_no_control_that_changes_anything() {
         node,
         "group add kids 127.0.0.8\nblock a.example\nlocal add nas.lan A 10.0.0.9\nview add inside 10.0.0.0/8",
     );
-    command(node, "record add example.test pool A 127.0.68.1\nrecord add example.test pool CHECK tcp:80\npause 1h");
+    command(
+        node,
+        "record add example.test pool A 127.0.68.1\nrecord add example.test pool CHECK tcp:80 --yes\npause 1h",
+    );
     let browser = logged_in(node, "read", "dashboard");
     for (view, ready) in [
         ("dashboard", "paused"),

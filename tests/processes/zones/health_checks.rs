@@ -159,7 +159,7 @@ fn a_token_for_records_writes_no_check_and_reaches_no_unlisted_address() {
     assert_eq!(curl(&url, "/api/v1/servers/localhost/zones/example.test.", &options).0, "403");
     assert_eq!(serial(&node), before);
 
-    let added = weak(&["record", "add", ORIGIN, &format!("www A {TWO}\nwww AAAA ::ffff:{TWO}")]);
+    let added = weak(&["record", "add", ORIGIN, &format!("www A {TWO}\nwww AAAA ::ffff:{TWO}"), "--yes"]);
     assert!(said(&added).contains("settings add checks.networks 127.0.68.2/32"), "{}", said(&added));
     let probes = listed.requests().len();
     until("further probes", || listed.requests().len() > probes + 2);
@@ -208,7 +208,13 @@ fn dynamic_updates_see_the_addresses_of_aliases_and_no_checks() {
     let cluster = Cluster::start(1);
     let (node, script) = (&cluster.nodes[0], cluster.scene.path("script"));
     node.told(&["access", "add", "127.0.0.0/8", "update", ORIGIN]);
-    node.told(&["record", "batch", ORIGIN, &format!("set www A {ONE}\nadd www CHECK tcp:1\nadd app ALIAS www")]);
+    node.told(&[
+        "record",
+        "batch",
+        ORIGIN,
+        &format!("set www A {ONE}\nadd www CHECK tcp:1\nadd app ALIAS www"),
+        "--yes",
+    ]);
     cluster.await_answer("app.example.test.", RecordType::A, &[ONE]);
     let update = |lines: &str| {
         fs::write(&script, format!("server 127.0.0.1 {}\nzone {ORIGIN}\n{lines}\nsend\n", node.dns.port()))

@@ -12,7 +12,7 @@ fn a_zone_below_a_signed_one_needs_a_delegation() {
     let scene = Scene::new();
     let node = scene.serving_node("one");
     node.told(&["record", "add", ORIGIN, "old.lab A 192.0.2.1"]);
-    assert!(output(&node, "zone add lab.example.test").contains("hides the records"));
+    assert!(output(&node, "zone add lab.example.test --yes").contains("hides the records"));
     let signed = output(&node, "dnssec sign example.test");
     until("the notice", || output(&node, "status").contains("does not delegate lab.example.test."));
     let record =

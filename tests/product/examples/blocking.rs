@@ -11,7 +11,7 @@ fn records_that_make_no_sense_are_shown_and_have_no_effect() {
     node.told(&["block", "ads.example"]);
     let records = "tablet.rpz-group TXT \"my tablet\"\nx.rpz-weather TXT rain\n00.rpz-pattern TXT block \"(\"\n";
     for line in records.lines() {
-        node.told(&["record", "add", "rpz", line]);
+        node.told(&["record", "add", "rpz", line, "--yes"]);
     }
     let lists = node.told(&["blocklist", "list"]);
     for part in ["tablet.rpz-group: \"my tablet\" is no address", "rpz-weather: this release", "/(/: unclosed group"] {

@@ -118,6 +118,12 @@ fn the_maintenance_of_the_last_working_address_needs_a_confirmation() {
     node.told(&["check", "maintenance", WWW, TWO, "--end"]);
     node.told(&["check", "maintenance", WWW, ONE, "--yes"]);
     cluster.await_answer(WWW, "A", &[TWO]);
+    node.told(&["check", "maintenance", WWW, ONE, "--end"]);
+    let refused = node.ctl(&["undo"]);
+    assert!(refused.exit == Exit::Usage && refused.said().contains("last working address"), "{}", refused.said());
+    cluster.await_answer(WWW, "A", &[ONE]);
+    node.run("undo --yes");
+    cluster.await_answer(WWW, "A", &[TWO]);
 
     node.run_all("record add example.test dual A 192.0.2.1\nrecord add example.test dual AAAA 2001:db8::1");
     assert!(node.ctl(&["check", "maintenance", "dual.example.test", "192.0.2.1"]).said().contains("working IPv4"));
@@ -130,7 +136,8 @@ fn a_deployment_that_restores_the_probe_keeps_a_maintenance() {
     set_dead(&cluster, &[ONE, TWO]);
     let (node, file) = (&cluster.nodes[0], cluster.scene.path("example.test.zone"));
     fs::write(&file, format!("{ZONE}app A {ONE}\napp A {TWO}\napp CHECK tcp:1\n")).expect("the directory is ours");
-    node.told(&["apply", text(&file)]);
+    assert!(node.ctl(&["apply", text(&file)]).said().contains("--yes"), "the addresses would not be probed");
+    node.told(&["apply", text(&file), "--yes"]);
     node.told(&["check", "maintenance", "app.example.test", ONE, "--yes"]);
     node.told(&["check", "set", "app.example.test", "tcp:2"]);
     node.told(&["apply", text(&file)]);

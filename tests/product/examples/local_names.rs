@@ -101,8 +101,10 @@ fn signing_warns_about_the_names_that_devices_lose() {
         (&["0.0.10.in-addr.arpa"][..], "no PTR records"),
         (&["office.test", "--view", "inside"], "devices get no names"),
     ] {
-        let said = node.ctl(&[&["dnssec", "sign"], zone].concat()).said();
-        assert!(said.contains(warning), "{said}");
+        for (confirmation, is_signed) in [(&[][..], false), (&["--yes"], true)] {
+            let output = node.ctl(&[&["dnssec", "sign"], zone, confirmation].concat());
+            assert!(output.said().contains(warning) && output.is_ok() == is_signed, "{output:?}");
+        }
     }
     until("the warning", || node.ctl(&["status"]).said().contains("devices get no names"));
 }

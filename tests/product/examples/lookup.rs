@@ -42,7 +42,7 @@ fn a_local_name_in_a_zone_is_refused() {
 
 /// The domains and networks of the routes about which a command warns.
 fn hidden_routes(node: &Node, line: &str) -> BTreeSet<String> {
-    let output = node.ctl(&Vec::from_iter(line.split(' ')));
+    let output = node.ctl(&Vec::from_iter(line.split(' ').chain((!line.ends_with("--yes")).then_some("--yes"))));
     assert!(output.is_ok() || line == "status", "{output:?}");
     let text = output.stdout + &output.stderr;
     text.split("the route for ").skip(1).filter_map(|rest| Some(rest.split_whitespace().next()?.to_owned())).collect()

@@ -6,6 +6,7 @@ mod blocking;
 mod blocklists;
 mod causes;
 mod changes;
+mod confirmations;
 mod console_api;
 mod derived_data;
 mod device_rules;

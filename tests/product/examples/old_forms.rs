@@ -21,7 +21,7 @@ fn is_blocked(node: &Node, client: u8) -> bool {
 }
 
 fn deploy(node: &Node, text: &str, options: &[&str]) -> String {
-    let output = node.command(&[&["apply", "rpz", "-"], options].concat(), text);
+    let output = node.command(&[&["apply", "rpz", "-", "--yes"], options].concat(), text);
     assert!(output.is_ok(), "{}", output.said());
     output.said()
 }

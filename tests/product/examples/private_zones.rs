@@ -226,7 +226,7 @@ fn no_http_route_names_the_zone_to_anonymous_callers_even_if_they_may_read_other
     let node = &cluster.nodes[0];
     node.run_all(PLANT);
     node.run_all(
-        "record add secret.test loop ALIAS loop
+        "record add secret.test loop ALIAS loop --yes
          record add secret.test db CHECK tcp:1
          dnssec sign secret.test
          zone set secret-copy.test private --yes

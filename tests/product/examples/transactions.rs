@@ -57,7 +57,7 @@ fn creation(interface: &str, zone: &str) -> Request {
 
 /// The status, and the error or the warnings.
 fn send(node: &Node, (method, path, body): &Request) -> (u16, Vec<String>) {
-    let response = node.control(method, path, &body.to_string());
+    let response = node.request(None, (method, path), &[("x-grapevine-confirm", "true")], &body.to_string());
     let answer: Value = serde_json::from_str(&response.body).unwrap_or_default();
     let of_zones = answer["zones"].as_array().into_iter().flatten();
     let warnings =

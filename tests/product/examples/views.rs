@@ -122,9 +122,12 @@ fn an_edit_without_effect_creates_no_overlay() {
     let node = &cluster.nodes[0];
     node.run("view add inside 127.1.0.0/16");
     let before = node.run("change list");
-    for wait in ["", " --wait all"] {
+    for (wait, is_ok) in [("", false), (" --yes", true), (" --yes --wait all", true)] {
         let removal = node.ctl(&Vec::from_iter(format!("record remove {ORIGIN} www A --view inside{wait}").split(' ')));
-        assert!(removal.is_ok() && removal.said().contains("the view inherits www.example.test. A"), "{removal:?}");
+        assert!(
+            removal.is_ok() == is_ok && removal.said().contains("the view inherits www.example.test. A"),
+            "{removal:?}"
+        );
         assert_eq!(node.run("change list"), before);
     }
     for edit in ["remove %Z www A --expect 5", "add %Z www A 10.0.0.1 --expect 5", "remove %Z @ SOA"] {

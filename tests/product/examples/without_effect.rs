@@ -103,7 +103,7 @@ fn an_import_asks_before_it_leaves_out_hosts_zones_or_a_protection() {
     let node = &cluster.nodes[0];
     node.run("settings set resolver.no-rebinding false");
     for (name, content, loss) in [
-        ("dnsmasq.conf", "address=/ads.example/\n", "/etc/hosts"),
+        ("dnsmasq.conf", "address=/ads.example/\ndomain=lan\nexpand-hosts\n", "/etc/hosts"),
         ("dnsmasq.conf", "no-hosts\nstop-dns-rebind\n", "keeps resolver.no-rebinding = false"),
         (
             "unbound.conf",

@@ -245,7 +245,14 @@ impl Node {
         });
     }
 
-    fn request(&self, client: Option<IpAddr>, line: (&str, &str), headers: &[(&str, &str)], body: &str) -> Response {
+    /// Sends a request with these headers from a client's address, or to the control socket.
+    pub(crate) fn request(
+        &self,
+        client: Option<IpAddr>,
+        line: (&str, &str),
+        headers: &[(&str, &str)],
+        body: &str,
+    ) -> Response {
         let request = Request::builder().method(line.0).uri(line.1).header("host", "localhost");
         let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
         let (request, shared) =

@@ -2,12 +2,10 @@
 
 use std::net::IpAddr;
 
-use crate::admin::ApiCall;
 use crate::cli::{
-    CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, NameArg, OrExit, WaitArgs, ask, eprint, os_user,
-    print_edit, warn,
+    CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, OrExit, WaitArgs, ask, eprint, os_user, print_edit, warn,
 };
-use crate::client::{ClientError, ControlClient, WOULD_DELETE};
+use crate::client::{ClientError, Consent, ControlClient};
 use crate::features::checks::handlers::CHECK;
 use crate::features::checks::report::CheckReport;
 use crate::features::settings::{CHANGE_SETTING, ChangeSetting};
@@ -43,7 +41,6 @@ pub(crate) struct CheckEditArgs {
 /// Adds a health check, so that a name is answered with the addresses that work
 #[derive(clap::Args, Debug)]
 #[command(after_help = EXAMPLES)]
-#[command(mut_arg("yes", |yes| yes.help("Add the name's private addresses to the setting checks.networks without asking")))]
 pub(crate) struct CheckProbeArgs {
     #[command(flatten)]
     edit: CheckEditArgs,
@@ -65,8 +62,6 @@ pub(crate) struct CheckProbeArgs {
     /// How much of the server's certificate is verified [default: expiry]
     #[arg(long, value_name = "LEVEL", value_parser = ["none", "expiry", "full"])]
     verify: Option<String>,
-    #[command(flatten)]
-    confirm: ConfirmArgs,
 }
 
 /// Takes an address out of a name's answers for maintenance, or puts it back
@@ -79,8 +74,6 @@ pub(crate) struct CheckMaintenanceArgs {
     /// End the maintenance
     #[arg(long)]
     end: bool,
-    #[command(flatten)]
-    confirm: ConfirmArgs,
 }
 
 pub(crate) fn add(args: &CheckProbeArgs) -> Result<Exit, CommandFailure> {
@@ -100,7 +93,7 @@ pub(crate) fn remove(args: &CheckEditArgs) -> Result<Exit, CommandFailure> {
 }
 
 pub(crate) fn maintenance(args: &CheckMaintenanceArgs) -> Result<Exit, CommandFailure> {
-    let CheckMaintenanceArgs { edit, address, end, confirm } = args;
+    let CheckMaintenanceArgs { edit, address, end } = args;
     let (client, name) = (edit.control.client()?, &edit.name);
     let check = edit.read(&client)?;
     if !check.maintenance.contains(address) && !check.addresses.iter().any(|it| it.address == *address) {
@@ -109,8 +102,7 @@ pub(crate) fn maintenance(args: &CheckMaintenanceArgs) -> Result<Exit, CommandFa
     }
     let verb = if *end { "remove" } else { "add" };
     let lines = format!("{verb} {name} CHECK {}", CheckRecord::Maintenance(*address));
-    let request = async |accept_loss| client.send(edit.request(&check, lines.clone(), accept_loss)).await;
-    let edited = confirm.send((WOULD_DELETE, "Start the maintenance?", "nothing was changed"), request)?;
+    let edited = edit.send(&client, &check, lines)?;
     let CheckReport { mut warnings, is_down, .. } = edit.read(&client)?;
     warnings.extend((!end && is_down).then(|| {
         format!("{name} has no working address left, so it is answered with addresses that are down or in maintenance")
@@ -130,8 +122,7 @@ impl CheckProbeArgs {
         }
         let removals: String = others.iter().map(|other| format!("remove {name} CHECK {other}\n")).collect();
         let lines = format!("add {name} CHECK {record}\n{removals}");
-        self.confirm_probes(&client, &before, &lines)?;
-        let edited = self.edit.send(&client, &before, lines)?;
+        let edited = self.edit.send(&self.consenting(&client, &before, &lines)?, &before, lines)?;
         let mut check = self.edit.read(&client)?;
         if permit_probes(&client, &check)? {
             check = self.edit.read(&client)?;
@@ -157,12 +148,21 @@ impl CheckProbeArgs {
         }
     }
 
-    /// Fails if the check would have private addresses whose probes the user may not permit, or declines to.
-    fn confirm_probes(&self, client: &ControlClient, before: &CheckReport, lines: &str) -> Result<(), CommandFailure> {
+    /// The client for the edit. If the check has private addresses, the user must be able to permit their probes, and so
+    /// needs no confirmation for them.
+    fn consenting(
+        &self,
+        client: &ControlClient,
+        before: &CheckReport,
+        lines: &str,
+    ) -> Result<ControlClient, CommandFailure> {
         let request = RecordsRequest { lines: lines.to_owned(), dry_run: true, ..RecordsRequest::default() };
         let preview = ask(client.send(EDIT_RECORDS.with(&request).of(&before.zone)))?;
-        let unprobed = preview.diagnostics.into_iter().find(|it| it.code == WarningCode::NoEffect).map(|it| it.text);
-        let Some(unprobed) = unprobed.or_else(|| before.unlisted_warning()) else { return Ok(()) };
+        let questions = preview.diagnostics.into_iter().filter(|it| it.code.needs_confirmation());
+        let (mut unprobed, others): (Vec<_>, _) = questions.partition(|it| it.code == WarningCode::UnprobedAddress);
+        let Some(unprobed) = unprobed.pop().map(|it| it.text).or_else(|| before.unlisted.clone()) else {
+            return Ok(client.clone());
+        };
         let permission = CHANGE_SETTING.with(&ChangeSetting { dry_run: true, ..ChangeSetting::of(NETWORKS) });
         match ask(async { Ok::<_, ClientError>(client.send(permission).await) })? {
             Err(ClientError::Refused { status: 403, .. }) => {
@@ -170,12 +170,14 @@ impl CheckProbeArgs {
             }
             result => result?,
         };
-        if !self.confirm.asks() {
-            return Ok(());
+        let confirm = &self.edit.control.confirm;
+        others.iter().try_for_each(|it| confirm.require(&it.text, "Continue anyway?", "nothing was changed"))?;
+        if confirm.asks() {
+            let question =
+                format!("Private addresses are probed only if {NETWORKS} has them. Add those of {}?", before.name);
+            confirm.ask(&question, "nothing was changed")?;
         }
-        let question =
-            format!("Private addresses are probed only if {NETWORKS} has them. Add those of {}?", before.name);
-        self.confirm.ask(&question, "nothing was changed")
+        Ok(client.clone().with_consent(Consent::Given))
     }
 }
 
@@ -199,13 +201,8 @@ impl CheckEditArgs {
     }
 
     fn send(&self, client: &ControlClient, check: &CheckReport, lines: String) -> Result<Edited, CommandFailure> {
-        ask(client.send(self.request(check, lines, false)))
-    }
-
-    fn request(&self, check: &CheckReport, lines: String, accept_loss: bool) -> ApiCall<Edited> {
         let request = RecordsRequest {
             lines,
-            accept_loss,
             // Otherwise two concurrent replacements of a probe would both be added.
             seen: check.probes.iter().map(|probe| format!("{} CHECK {probe}\n", check.name)).collect(),
             source: Some("check".to_owned()),
@@ -215,12 +212,13 @@ impl CheckEditArgs {
             note: self.waiting.note.clone(),
             ..RecordsRequest::default()
         };
-        EDIT_RECORDS.with(&request).of(&check.zone).longer_by(self.waiting.timeout)
+        ask(client.send(EDIT_RECORDS.with(&request).of(&check.zone).longer_by(self.waiting.timeout)))
     }
 
-    /// Prints an edit. `warnings` are about the check as it is now, and replace the edit's about what has no effect.
+    /// Prints an edit. `warnings` are about the check as it is now, and replace the edit's about private addresses.
     fn finish(&self, edited: &Edited, mut warnings: Vec<String>) -> Result<Exit, CommandFailure> {
-        let others = edited.diagnostics.iter().filter(|it| it.code != WarningCode::NoEffect).map(|it| it.text.clone());
+        let others =
+            edited.diagnostics.iter().filter(|it| it.code != WarningCode::UnprobedAddress).map(|it| it.text.clone());
         warnings.extend(Vec::from_iter(others.filter(|text| !warnings.contains(text))));
         print_edit(&Edited { warnings, ..edited.clone() }, &self.json, self.waiting.timeout, "")
     }

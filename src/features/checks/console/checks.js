@@ -2,7 +2,7 @@
 
 import { commit, get, post } from "./api.js";
 import { addButton, field, iconButton, input, moreRows, rowButton, searchBox, select } from "./controls.js";
-import { dialog } from "./dialog.js";
+import { confirmAction, dialog } from "./dialog.js";
 import { html } from "./dom.js";
 import { displayName, moment, plain, segment, shortList } from "./format.js";
 import { domainOf, splitWords } from "./input.js";
@@ -26,7 +26,7 @@ import { save } from "./save.js";
 /** @import { Values } from "./controls.js" */
 /** @import { TableRow, Tone } from "./layout.js" */
 /** @import { Page } from "./router.js" */
-/** @import { AddressHealth, CheckReport, CheckedAddress, ChecksReport, Child } from "./types" */
+/** @import { AddressHealth, CheckReport, CheckedAddress, ChecksReport, Child, Diagnostic, Edited } from "./types" */
 
 /** Probe results are not in the history, so the page polls. */
 const POLL_MS = 2000;
@@ -46,17 +46,37 @@ const withOwnRemedy = (warnings, { name, unlisted }) =>
       : it,
   );
 
+/** @param {string[]} addresses */
+const permitProbes = (addresses) => commit({ setting: { key: "checks.networks", add: addresses } });
+
 /** @param {CheckReport} check @param {string[]} lines @param {string} outcome */
 function change(check, lines, outcome) {
   const seen = check.probes.map((it) => `${check.name} CHECK ${it}`).join("\n");
-  /** @param {boolean} accept_loss */
-  async function request(accept_loss) {
-    const body = { lines: lines.join("\n"), seen, source: "check", wait: "all", accept_loss };
-    const edited = await post(`/v1/zones/${segment(check.zone)}/records`, body);
+  const [url, body] = [`/v1/zones/${segment(check.zone)}/records`, { lines: lines.join("\n"), seen, source: "check" }];
+  async function request() {
+    /** @type {Edited} */
+    const { diagnostics = [] } = await post(url, { ...body, dry_run: true });
+    const isPrivate = diagnostics.some((it) => it.code === "unprobed_address");
+    if (isPrivate) await confirmProbes(check, diagnostics);
+    const edited = await post(url, { ...body, wait: "all" }, isPrivate);
+    /** @type {CheckReport} */
     const after = await get(`/v1/checks/${segment(check.name)}`).catch(() => check);
-    return { ...edited, warnings: withOwnRemedy(edited.warnings ?? [], after) };
+    const unlisted = after.addresses.filter((it) => isPrivate && it.is_unlisted).map((it) => it.address);
+    if (!unlisted.length) return { ...edited, warnings: withOwnRemedy(edited.warnings ?? [], after) };
+    await permitProbes(unlisted);
+    return { ...edited, warnings: edited.warnings.filter((/** @type {string} */ it) => it !== after.unlisted) };
   }
   return save(request, outcome);
+}
+
+/** Fails unless the user allows the probes of private addresses. @param {CheckReport} check @param {Diagnostic[]} found */
+function confirmProbes(check, found) {
+  const text = `${displayName(check.name)} has private addresses`;
+  if (!may.administer())
+    throw new Error(`Nothing was changed: ${text}, and only an administrator can allow probes of them.`);
+  const others = found.filter((it) => it.code !== "unprobed_address").map((it) => it.text);
+  const question = [`${text}. The nodes probe them only if you allow it.`, warningBanners(others)];
+  return confirmAction("Private addresses", question, "Allow probes", "primary");
 }
 
 /**
@@ -131,8 +151,7 @@ function addressRow(check, it) {
   const [verb, label] = it.is_in_maintenance ? ["remove", "End"] : ["add", "Start"];
   const maintain = () =>
     change(check, [`${verb} ${check.name} CHECK maintenance=${address}`], `${label}ed the maintenance of ${address}`);
-  const permit = () =>
-    save(() => commit({ setting: { key: "checks.networks", add: [address] } }), `Allowed probes of ${address}`);
+  const permit = () => save(() => permitProbes([address]), `Allowed probes of ${address}`);
   const tags = [it.is_backup && "Backup", it.is_in_maintenance && "Maintenance", !it.is_answered && "Not served"];
   return {
     key: address,

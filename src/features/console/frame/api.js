@@ -8,6 +8,8 @@ const FIRST_STATE_MS = 20000;
 /** Three heartbeats of a node. Its connection stays open if its machine fails, or its address moves. */
 const SILENCE_MS = 1200;
 const RECONNECT_MS = 300;
+/** The status with which a node refuses a change until the user confirms it. */
+const NEEDS_CONFIRMATION = 428;
 
 /** An error response. The status is 0 if there was no response. */
 export class ApiError extends Error {
@@ -40,6 +42,11 @@ export const token = {
   set: (value) => (value ? sessionStorage.setItem(TOKEN, value) : sessionStorage.removeItem(TOKEN)),
 };
 
+/** Asks the user about the reason against a change, and throws if they decline. @type {(reason: string) => Promise<void>} */
+let confirmChange;
+/** @param {typeof confirmChange} handler */
+export const onQuestion = (handler) => (confirmChange = handler);
+
 /** @returns {Record<string, string>} */
 const credentials = () => (token.get() ? { authorization: `Bearer ${token.get()}` } : {});
 
@@ -57,13 +64,21 @@ export async function send(url, options) {
   throw new ApiError(body?.error ?? `The request failed with HTTP status ${response.status}.`, response.status, body);
 }
 
-/** @param {string} method @param {string} url @param {unknown} [body] @returns {Promise<any>} */
-async function request(method, url, body) {
-  const response = await send(url, {
-    method,
-    body: JSON.stringify(body),
-    signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
+/**
+ * Asks the user if the node requires a confirmation, and then repeats the request.
+ * @param {string} method
+ * @param {string} url
+ * @param {unknown} [body]
+ * @returns {Promise<any>}
+ */
+async function request(method, url, body, isConfirmed = false) {
+  const headers = { ...credentials(), ...(isConfirmed && { "x-grapevine-confirm": "true" }) };
+  const options = { method, headers, body: JSON.stringify(body), signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) };
+  const response = await send(url, options).catch(async (error) => {
+    if (error.status !== NEEDS_CONFIRMATION || isConfirmed) throw error;
+    await confirmChange(error.message);
   });
+  if (!response) return request(method, url, body, true);
   const result = await response.json();
   const unconfirmed = ["pending", "down"]
     .flatMap((state) => response.headers.get(`x-grapevine-${state}`) || [])
@@ -74,7 +89,7 @@ async function request(method, url, body) {
 /** @param {string} url @param {Record<string, unknown>} [parameters] */
 export const get = (url, parameters = {}) => request("GET", url + queryString(parameters));
 /** @param {string} url @param {unknown} [body] */
-export const post = (url, body) => request("POST", url, body);
+export const post = (url, body, isConfirmed = false) => request("POST", url, body, isConfirmed);
 /**
  * Makes several changes atomically, and waits for all nodes.
  * @param {...OneChange} changes

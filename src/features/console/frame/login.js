@@ -2,9 +2,8 @@
 
 import { ApiError, live, post, refreshSession, token } from "./api.js";
 import { Cancelled, field, input, link } from "./controls.js";
-import { confirmAction, dialog } from "./dialog.js";
-import { capitalised } from "./format.js";
-import { code, nodeText, paragraph } from "./layout.js";
+import { dialog } from "./dialog.js";
+import { code, paragraph } from "./layout.js";
 
 /** @import { Values } from "./controls.js" */
 /** @import { Child } from "./types" */
@@ -87,22 +86,18 @@ export function changePassword() {
 }
 
 /**
- * Sends a request, and repeats it after a login or a confirmation if the node requires one.
+ * Sends a request, and repeats it after a login if the node requires one.
  * @template T
- * @param {(acceptsLoss: boolean) => Promise<T>} request
+ * @param {() => Promise<T>} request
  * @returns {Promise<T>}
  */
-export async function authorised(request, acceptsLoss = false) {
+export async function authorised(request) {
   try {
-    return await request(acceptsLoss);
+    return await request();
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    if (error.status === 428 && !acceptsLoss) {
-      await confirmAction("Confirmation", nodeText(capitalised(error.message)), "Continue anyway");
-      return authorised(request, true);
-    }
     if (error.status !== 401 && (error.status !== 403 || live.session?.who)) throw error;
     if (!(await logIn("Log in to continue."))) throw new Cancelled();
-    return authorised(request, acceptsLoss);
+    return authorised(request);
   }
 }

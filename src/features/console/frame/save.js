@@ -1,8 +1,10 @@
 /** Makes a change, reports its outcome in a toast, and offers to undo it. */
 
-import { get, live, post } from "./api.js";
+import { get, live, onQuestion, post } from "./api.js";
 import { button, iconButton } from "./controls.js";
+import { confirmAction } from "./dialog.js";
 import { byId, html, update } from "./dom.js";
+import { capitalised } from "./format.js";
 import { icon, nodeText } from "./layout.js";
 import { authorised } from "./login.js";
 import { outcomeNotes, outcomeSummary } from "./outcome.js";
@@ -18,6 +20,8 @@ const TOAST_MS = 8000;
 let toast = null;
 /** The number of changes in progress. Meanwhile, Undo would revert an earlier change than the user expects. */
 let running = 0;
+
+onQuestion((reason) => confirmAction("Confirmation", nodeText(capitalised(reason)), "Continue anyway"));
 
 function renderToast() {
   const shown = running ? null : toast;
@@ -55,7 +59,7 @@ const ownChanges = (limit) => get("/v1/changes", { limit, who: live.session?.who
 
 /**
  * @template T
- * @param {(acceptsLoss: boolean) => Promise<T>} request
+ * @param {() => Promise<T>} request
  * @param {string | ((result: T) => string | Promise<string>)} message the outcome, without a full stop
  */
 export async function save(request, message) {
@@ -63,12 +67,12 @@ export async function save(request, message) {
   renderToast();
   try {
     let before = Infinity;
-    const result = await authorised(async (acceptsLoss) => {
+    const result = await authorised(async () => {
       before = await get("/v1/changes", { limit: 1 }).then(
         (changes) => changes[0]?.number ?? -1,
         () => Infinity,
       );
-      return request(acceptsLoss);
+      return request();
     });
     const outcome = /** @type {any} */ (result) ?? {};
     // A request that changed nothing must not offer to undo another change.
@@ -87,7 +91,7 @@ export async function save(request, message) {
 
 /** @param {ZoneChange[]} parts those of one change */
 export async function undoChange(parts) {
-  const result = await authorised((accept_loss) => post("/v1/undo", { id: parts[0].id, accept_loss }));
+  const result = await authorised(() => post("/v1/undo", { id: parts[0].id }));
   notify(outcomeSummary(`Undone: ${wholeTitle(parts)}`, result), outcomeNotes(result));
   refreshResources();
 }

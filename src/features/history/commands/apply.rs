@@ -11,7 +11,7 @@ use crate::cli::{
     CommandFailure, ControlArgs, Exit, JsonArgs, WaitArgs, ask, exit_of, exit_of_set, os_user, outcome, print,
     print_json, print_set, render_changes, unsettled, warn,
 };
-use crate::client::ControlClient;
+use crate::client::{Consent, ControlClient};
 use crate::features::history::change_set::{COMMIT_SET, ChangeSet, DeclareOne, OneChange};
 use crate::features::views::known_views;
 use crate::features::zones::{DECLARE_ZONE, DeclareRequest, ZoneFileArgs, include, possible_view, read};
@@ -31,8 +31,8 @@ pub(crate) struct ApplyArgs {
     /// Also remove records that no deployment has declared
     #[arg(long)]
     prune: bool,
-    /// Proceed even if a large part of a zone would be removed
-    #[arg(long, visible_alias = "yes", short = 'y')]
+    /// Proceed even if a large part of a zone would be removed; --yes implies it
+    #[arg(long)]
     force: bool,
     /// Deploy a zone only if it still has the expected serial
     #[arg(long, value_name = "ORIGIN=SERIAL", value_parser = expected)]
@@ -57,6 +57,7 @@ struct Deployment {
     origin: Name,
     /// The whole zone as one text.
     content: String,
+    is_private: bool,
 }
 
 /// The result for one file.
@@ -96,6 +97,7 @@ pub(crate) fn run(args: &ApplyArgs) -> Result<Exit, CommandFailure> {
             return Err(CommandFailure::say(Exit::Refused, message));
         }
     }
+    let client = if is_single || args.dry_run { client } else { args.confirmed(client, &deployments)? };
     let (mut exit, mut reports) = (Exit::Ok, Vec::new());
     for deployment in deployments {
         let outcome = args.deploy(&client, &deployment, args.dry_run);
@@ -129,14 +131,27 @@ impl ApplyArgs {
         self.expect.iter().find(|(zone, _)| zone == origin).map(|(_, serial)| *serial)
     }
 
+    /// Asks about all zones before the first one is changed. Their deployments report any refusals.
+    fn confirmed(&self, client: ControlClient, deployments: &[Deployment]) -> Result<ControlClient, CommandFailure> {
+        let previews =
+            deployments.iter().filter(|_| !client.has_consent()).filter_map(|it| self.deploy(&client, it, true).ok());
+        let questions = Vec::from_iter(previews.flat_map(|preview| preview.questions()));
+        if !questions.is_empty() {
+            let reasons = format!("nothing was deployed, because {}", questions.join("; "));
+            self.control.confirm.require(&reasons, "Continue anyway?", "nothing was deployed")?;
+        }
+        Ok(client.with_consent(Consent::Given))
+    }
+
     fn deploy_as_set(&self, client: &ControlClient, deployments: Vec<Deployment>) -> Result<Exit, CommandFailure> {
         let count = deployments.len();
-        let declare = |Deployment { path, origin, content }| {
+        let declare = |Deployment { path, origin, content, is_private }| {
             OneChange::Declare(DeclareOne {
                 content,
                 source: Some(path.display().to_string()),
+                private: is_private,
                 prune: self.prune,
-                may_shrink: self.force,
+                may_shrink: self.force || self.control.confirm.is_given(),
                 expect: self.expected_serial(&origin),
                 zone: origin,
             })
@@ -165,8 +180,9 @@ impl ApplyArgs {
             note: self.waiting.note.clone().or_else(|| Some(path.clone())),
             source: Some(path),
             only_create: false,
+            private: deployment.is_private,
             prune: self.prune,
-            may_shrink: self.force,
+            may_shrink: self.force || self.control.confirm.is_given(),
             dry_run,
             expect: self.expected_serial(&deployment.origin),
             wait: self.waiting.wait,
@@ -219,7 +235,10 @@ fn read_all(files: &ZoneFileArgs, views: &BTreeSet<ViewName>) -> Result<Vec<Depl
                 let message = format!("{} is a second file of zone {origin}", path.display());
                 return Err(CommandFailure::say(Exit::Usage, message));
             }
-            Ok((origin, file, _)) => deployments.push(Deployment { content: whole_text(&file), path, origin }),
+            Ok((origin, file, _)) => {
+                let is_private = file.zone().is_marked_private;
+                deployments.push(Deployment { content: whole_text(&file), path, origin, is_private });
+            }
             Err(reason) => wrong.push(reason.to_string()),
         }
     }

@@ -45,7 +45,7 @@ pub(crate) struct ZoneDropArgs {
 pub(crate) fn drop_incarnation(args: &ZoneDropArgs) -> Result<Exit, CommandFailure> {
     let dropped = args.control.ask(DROP_INCARNATION.of(&args.origin).query("incarnation", &args.incarnation))?;
     args.json.print(&dropped, || {
-        format!("incarnation {} of {} is dropped here; the other nodes follow\n", dropped.incarnation, dropped.origin)
+        format!("incarnation {} of {} is dropped here; any other nodes follow\n", dropped.incarnation, dropped.origin)
     })?;
     Ok(Exit::Ok)
 }

@@ -4,15 +4,12 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::changes::walk;
-use crate::cli::{
-    CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json, summary, warn,
-};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json, summary, warn};
 use crate::client::ControlClient;
 use crate::features::access::report_unconfirmed;
 use crate::features::history::ZoneChange;
 use crate::features::history::undo::routes::{UNDO_CHANGE, UndoRequest, UndoneChange};
 use crate::features::history::undo::zone_edit::UNDO;
-use crate::features::settings::confirmed;
 use crate::replica::ChangeKind;
 use crate::transaction::{ChangedSet, Confirmation};
 use crate::zone::Name;
@@ -34,8 +31,6 @@ pub(crate) struct UndoArgs {
     /// Show what would be undone, and change nothing
     #[arg(long)]
     dry_run: bool,
-    #[command(flatten)]
-    confirm: ConfirmArgs,
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
@@ -115,11 +110,8 @@ fn undo_change(
     args: &UndoArgs,
     number: Option<u64>,
 ) -> Result<(UndoneChange, Confirmation), CommandFailure> {
-    confirmed(client, &args.confirm, async |client, accept_loss| {
-        let request =
-            UndoRequest { number, id: args.id.clone(), set: args.set.clone(), dry_run: args.dry_run, accept_loss };
-        client.send_confirmed(UNDO_CHANGE.with(&request)).await
-    })
+    let (id, set, accept_loss) = (args.id.clone(), args.set.clone(), client.has_consent());
+    ask(client.send_confirmed(UNDO_CHANGE.with(&UndoRequest { number, id, set, dry_run: args.dry_run, accept_loss })))
 }
 
 fn undo_edit(

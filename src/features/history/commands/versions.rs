@@ -1,8 +1,6 @@
 //! `grapevine zone show`, `zone diff` and `zone rollback`: print, compare and restore the versions of a zone.
 
-use crate::cli::{
-    CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, eprint, print, print_json, warn,
-};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, eprint, print, print_json, warn};
 use crate::features::history::log::{DIFF, ROLL_BACK, SHOW};
 
 /// Prints a zone as a master file: the served version, an earlier one, or another incarnation
@@ -72,8 +70,6 @@ pub(crate) struct ZoneRollbackArgs {
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
-    confirm: ConfirmArgs,
-    #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
     json: JsonArgs,
@@ -81,11 +77,11 @@ pub(crate) struct ZoneRollbackArgs {
 
 pub(crate) fn rollback(args: &ZoneRollbackArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
-    if !args.dry_run && args.confirm.asks() {
+    if !args.dry_run && args.control.confirm.asks() {
         let plan = ask(client.send(ROLL_BACK.of(&args.origin).query("serial", args.serial).flag("dry_run", true)))?;
         eprint(&lines(&plan.changes));
         if !plan.changes.is_empty() {
-            args.confirm.ask(&format!("Make these {} changes?", plan.changes.len()), "nothing was changed")?;
+            args.control.confirm.ask(&format!("Make these {} changes?", plan.changes.len()), "nothing was changed")?;
         }
     }
     let done = ask(client.send(ROLL_BACK.of(&args.origin).query("serial", args.serial).flag("dry_run", args.dry_run)))?;

@@ -53,11 +53,7 @@ export function zoneConflicts({ origin, shadowed, contested, others }) {
       may.editRecords(origin) &&
         button(
           "Keep",
-          () =>
-            save(
-              (accept_loss) => post(`${url}/records`, { verb, lines: lines.join("\n"), accept_loss, wait: "all" }),
-              resolved,
-            ),
+          () => save(() => post(`${url}/records`, { verb, lines: lines.join("\n"), wait: "all" }), resolved),
           { subject: records.join(", ") },
         ),
     );

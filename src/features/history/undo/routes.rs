@@ -13,7 +13,7 @@ use super::change::{RecordedChange, Selector};
 use super::plan::{Plan, Planner, check_access, rows_of};
 use crate::access::{Revocations, Rule};
 use crate::admin::api_request::{ApiRequest, post, post_body};
-use crate::admin::{ApiError, Caller, Needs, not_undone, parse_origin, read};
+use crate::admin::{ApiError, Caller, NEEDS_CONFIRMATION, Needs, not_undone, parse_origin, read};
 use crate::blocking::policy_zone;
 use crate::cluster::{request_of, source_of};
 use crate::cluster_state::{EntryChange, granted_rules};
@@ -161,6 +161,8 @@ impl HistoryFeature {
         UndoOptions { dry_run, accept_loss }: UndoOptions,
         caller: &Caller,
     ) -> Result<(Confirmation, UndoneChange), ApiError> {
+        let caller = &if accept_loss { caller.confirmed() } else { caller.clone() };
+        let accept_loss = caller.is_confirmed();
         let mut change = self.find_or_fetch(selector).await?;
         let mut rules = Vec::new();
         if let Selector::Deletion(zone) = selector {
@@ -206,7 +208,7 @@ impl HistoryFeature {
         plan.parts.extend((!restored.is_empty()).then(|| EntryChange::Rows(restored).into()));
         match question(&plan, &change.made.source, &description, selector) {
             Some(warning) if dry_run || accept_loss => plan.warnings.push(warning),
-            Some(question) => return Err(ApiError::new(StatusCode::PRECONDITION_REQUIRED, question)),
+            Some(question) => return Err(ApiError::new(NEEDS_CONFIRMATION, question)),
             None => {}
         }
         let Plan { parts, settings, warnings, .. } = plan;
@@ -220,10 +222,11 @@ impl HistoryFeature {
         let request = Some(request_of(None, id.as_bytes())?);
         let stored_note = change.stored_undo_note(&note, &descriptions, &parts);
         let source = EditSource { kind: ChangeKind::Undo, note: stored_note, request, ..source_of(caller) };
+        let transaction = Transaction { parts, dry_run, source };
         let before = self.cluster.zones.load().state().tables().clone();
         let options =
             CommitOptions { origin: PartsOrigin::Undo, lock: Some(settings_guard), ..CommitOptions::default() };
-        let mut result = self.transactions.commit_with(caller, Transaction { parts, dry_run, source }, options).await?;
+        let mut result = self.transactions.commit_with(caller, transaction, options).await?;
         result.warn(warnings);
         let revocations =
             self.cluster.zones.load().get(&catalog_name()).map(|after| Revocations::until(&before, after));

@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{anyhow, bail};
 
-use super::existing::ExistingCluster;
+use super::existing::{ExistingCluster, hidden_names};
 use super::plan::{Plan, Transfer};
 use crate::cli::{CommandFailure, ControlArgs, Exit, print};
+use crate::client::Consent;
 use crate::features::zones::read;
 use crate::named_conf::{BindOptions, BindServer, expand, parse, read_all_views, read_one_view};
 use crate::text::text_of;
@@ -58,6 +59,10 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
         existing => existing?,
     };
     existing.compare(&options, &mut plan);
+    let hidden = hidden_names(&args.control, &plan);
+    // Without that answer, the node asks about each zone.
+    let has_asked = hidden.is_ok();
+    plan.losses.extend(hidden.unwrap_or_default());
     print(&plan.preview(args.verbose))?;
     if args.dry_run {
         return Ok(Exit::Ok);
@@ -66,7 +71,8 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
         let consequence = "nothing was imported yet, because of the differences above";
         args.control.confirm.require(consequence, "Import the zones anyway?", "nothing was imported")?;
     }
-    plan.execute(&args.control.client()?.in_one_change())
+    let client = args.control.client()?.in_one_change();
+    plan.execute(&if has_asked { client.with_consent(Consent::Given) } else { client })
 }
 
 impl ZoneImportArgs {

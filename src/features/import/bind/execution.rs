@@ -7,7 +7,7 @@ use super::plan::{Plan, Step};
 use super::privacy::make_private;
 use super::views;
 use crate::access::AccessRule;
-use crate::cli::{CommandFailure, Exit, ask, print};
+use crate::cli::{CommandFailure, Exit, ask, print, warn};
 use crate::client::ControlClient;
 use crate::features::access::{ADD_TSIG_KEYS, AddKeys, SharedKey};
 use crate::features::dnssec::handlers::SIGN;
@@ -76,7 +76,7 @@ impl Execution<'_> {
     /// Reports a refusal. Other failures end the import.
     fn succeeds<T>(&mut self, result: Result<T, CommandFailure>, what: &str) -> Result<bool, CommandFailure> {
         match result {
-            Err(failure) if matches!(failure.exit(), Exit::Refused | Exit::No) => {
+            Err(failure) if matches!(failure.exit(), Exit::Refused | Exit::No | Exit::Usage) => {
                 self.exit = Exit::Refused;
                 CommandFailure::say(self.exit, format!("{what}: {failure}")).report();
                 Ok(false)
@@ -110,6 +110,7 @@ impl Execution<'_> {
                 continue;
             }
             let result = ask(self.client.send(SIGN.with(&Some(keys.clone())).of(origin)));
+            result.iter().flat_map(|signed| &signed.record_warnings).for_each(warn);
             if !self.succeeds(result, &format!("the signing of {origin}"))? {
                 let new = Vec::from_iter(self.created.extract_if(|zone| zone.without_view() == *origin));
                 self.imported.retain(|zone| !new.contains(zone));

@@ -7,14 +7,22 @@ use ipnet::IpNet;
 
 use super::plan::Plan;
 use crate::access::AccessRule;
+use crate::blocking::new_policy_zone;
 use crate::cli::{CommandFailure, ControlArgs};
-use crate::cluster::STATUS;
+use crate::cluster::{STATUS, ZONES};
 use crate::features::access::RULES;
+use crate::features::history::{COMMIT_SET, ChangeSet, DeclareOne, OneChange};
 use crate::features::settings::SETTINGS;
+use crate::master::render;
 use crate::named_conf::{BindOptions, BindRecursion};
 use crate::net::{allowed_networks, is_public, network};
 use crate::resolver::UpstreamAddress;
 use crate::settings::strings;
+use crate::text::text_of;
+use crate::zone::{Name, catalog_name};
+
+/// The most zones in one dry run.
+const ZONES_AT_ONCE: usize = 1000;
 
 /// The cluster before the import. The default stands for a new one.
 #[derive(Default)]
@@ -118,6 +126,31 @@ impl ExistingCluster {
     fn networks(&self, key: &str) -> Vec<IpNet> {
         self.list(key).iter().filter_map(|it| network(it)).collect()
     }
+}
+
+/// The names of the cluster that the new zones would hide. A dry run finds them with empty zones in their place.
+pub(super) fn hidden_names(control: &ControlArgs, plan: &Plan) -> Result<Vec<String>, CommandFailure> {
+    let known = HashSet::<Name>::from_iter(control.ask(ZONES)?.into_iter().map(|zone| zone.origin));
+    let new =
+        plan.steps.iter().filter(|(origin, step)| step.is_import() && !origin.has_view() && !known.contains(origin));
+    let placeholder = |(zone, _): &(Name, _)| {
+        let (zone, content) = (zone.clone(), text_of(&render(&new_policy_zone(zone), None)));
+        OneChange::Declare(DeclareOne {
+            zone,
+            content,
+            source: None,
+            private: false,
+            prune: false,
+            may_shrink: true,
+            expect: None,
+        })
+    };
+    let mut found = Vec::new();
+    for changes in Vec::from_iter(new.map(placeholder)).chunks(ZONES_AT_ONCE) {
+        let request = ChangeSet { changes: changes.to_vec(), dry_run: true, ..ChangeSet::default() };
+        found.extend(control.ask(COMMIT_SET.with(&request))?.into_zone(&catalog_name()).questions());
+    }
+    Ok(found)
 }
 
 /// The networks, aggregated, without those of the machine itself.

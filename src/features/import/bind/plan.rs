@@ -118,6 +118,10 @@ impl Plan {
                 return Step::Unreadable;
             }
         };
+        if matches!(signing, Ok(Some(_))) && stored.zone.apex().get(RecordType::ZONEMD).is_some() {
+            self.losses
+                .push(format!("zone {origin}: its ZONEMD record is not served while the cluster signs the zone"));
+        }
         self.add_signing(zone, signing);
         let StoredZone { file, zone, text, lost_layout, lost_updates, warning, .. } = stored;
         self.warnings.extend(warning.map(|warning| (file.clone(), warning)));
@@ -293,7 +297,7 @@ impl Plan {
 }
 
 impl Step {
-    fn is_import(&self) -> bool {
+    pub(super) fn is_import(&self) -> bool {
         matches!(self, Step::Create { .. } | Step::Mirror(_))
     }
 }

@@ -7,7 +7,7 @@ import { capitalised, displayName, groupBy, plural, relativeName, shortList } fr
 import { badge, code, nodeText, paragraph, soft, stacked, table } from "./layout.js";
 import { authorised } from "./login.js";
 import { outcomeBanners } from "./outcome.js";
-import { CATALOG, ofRow, scopeText } from "./phrases.js";
+import { CATALOG, IMPORTED, ofRow, scopeText } from "./phrases.js";
 import { PAGE_ROWS } from "./resource.js";
 import { save } from "./save.js";
 
@@ -34,7 +34,8 @@ const names = (list) => shortList([...new Set(list.map((it) => it.option))], 20)
 function zoneRows({ origin, changes, created }) {
   const isPolicy = /^(rpz|imported|[^.]+\.group)\.$/.test(origin);
   const group = origin.endsWith(".group.") ? origin.split(".")[0] : null;
-  const subject = isPolicy ? `Rules for ${scopeText({ group })}` : `Zone ${displayName(origin)}`;
+  const rules = origin === IMPORTED ? "Rules for exact names" : `Rules for ${scopeText({ group })}`;
+  const subject = isPolicy ? rules : `Zone ${displayName(origin)}`;
   // A rule has a second record for its subdomains.
   const ruleOf = (/** @type {string} */ record) => relativeName(record.split(" ")[0], origin).replace(/^\*\./, "");
   const [removed, added] = ["-", "+"].map((sign) => {
@@ -54,10 +55,13 @@ const changeRows = ({ rows = [], zones }) => [
   ...rows.flatMap((row) => {
     // That setting only makes the imported rules apply.
     const phrase = row.key === "resolver.policies" ? undefined : ofRow(row);
-    const kind = { removed: "Replaced", changed: "Changed", added: "New" }[row.verb];
-    return phrase
-      ? [/** @type {PreviewRow} */ ([kind, phrase.slice(0, 2).join(" "), capitalised(phrase[2] ?? "")])]
-      : [];
+    if (!phrase) return [];
+    // A setting has had its default before.
+    const [kind, subject] =
+      row.table === "setting"
+        ? ["Changed", phrase[1]]
+        : [{ removed: "Replaced", changed: "Changed", added: "New" }[row.verb], phrase.slice(0, 2).join(" ")];
+    return [/** @type {PreviewRow} */ ([kind, subject, capitalised(phrase[2] ?? "")])];
   }),
   ...zones.filter((it) => it.origin !== CATALOG).flatMap(zoneRows),
 ];
@@ -102,7 +106,7 @@ export async function importFile(file) {
   await confirmAction("Preview", preview(planned), "Import", hasLoss ? "danger" : "primary");
   // The user has accepted the losses in the preview.
   await save(
-    async (acceptsLoss) => (await post("/v1/import", { ...request, accept_loss: acceptsLoss || hasLoss })).change,
+    async () => (await post("/v1/import", { ...request, accept_loss: hasLoss })).change,
     `Imported ${file.name}`,
   );
 }

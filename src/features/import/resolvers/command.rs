@@ -7,9 +7,8 @@ use serde_json::json;
 use super::detect;
 use super::includes::Includes;
 use super::prepare::{IMPORT_TIMEOUT, Prepared, silent_upstreams};
-use crate::cli::{CommandFailure, ConfirmArgs, Exit, OutputArgs, ask, exit_of_set, print, print_json, print_set};
+use crate::cli::{CommandFailure, Exit, OutputArgs, ask, exit_of_set, print, print_json, print_set};
 use crate::features::history::COMMIT_SET;
-use crate::features::settings::confirmed;
 use crate::features::zones::read;
 use crate::transaction::ChangedSet;
 
@@ -27,8 +26,6 @@ pub(crate) struct ImportArgs {
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
-    confirm: ConfirmArgs,
-    #[command(flatten)]
     output: OutputArgs,
 }
 
@@ -43,7 +40,7 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
     let options = imported.report.into_lists();
     let consequence = options.consequence().filter(|_| !args.dry_run && !prepared.request.changes.is_empty());
     // A user who is asked needs the whole account first.
-    let (before, after) = match consequence.is_some() && !args.confirm.is_given() {
+    let (before, after) = match consequence.is_some() && !args.output.control.confirm.is_given() {
         true => (options.render_losses() + &options.render(), String::new()),
         false => (options.render_losses(), options.render()),
     };
@@ -51,13 +48,12 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
         print(before.trim_start())?;
     }
     if let Some(consequence) = consequence {
-        args.confirm.require(&consequence, "Import it anyway?", "nothing was imported")?;
+        args.output.control.confirm.require(&consequence, "Import it anyway?", "nothing was imported")?;
     }
     let mut changed = ChangedSet { dry_run: args.dry_run, ..ChangedSet::default() };
     if !prepared.request.changes.is_empty() {
-        changed = confirmed(&client, &args.confirm, async |client, accept_loss| {
-            client.send(COMMIT_SET.with(&prepared.accepting(accept_loss)).longer_by(IMPORT_TIMEOUT)).await
-        })?;
+        let request = prepared.accepting(client.has_consent());
+        changed = ask(client.send(COMMIT_SET.with(&request).longer_by(IMPORT_TIMEOUT)))?;
     }
     if prepared.changes_settings() {
         changed.warnings.extend(ask(silent_upstreams(&client))?);

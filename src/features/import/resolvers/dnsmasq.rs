@@ -22,6 +22,7 @@ const REBIND_NETWORKS: &str = "10.0.0.0/8 172.16.0.0/12 192.168.0.0/16 169.254.0
 const REBIND_LOOPBACK: &str = "127.0.0.0/8 0.0.0.0/8 ::/127";
 /// dnsmasq limits `min-cache-ttl` to an hour.
 const MAX_MIN_TTL: u32 = 3600;
+const ABSENT_HOSTS: &str = "dnsmasq also answers from this file; copy it beside the main file, or add no-hosts";
 
 /// Reads the configuration of a whole server. `None` if it has no option of dnsmasq.
 pub(super) fn read(file: &ConfigFile, includes: &mut Includes) -> Option<Imported> {
@@ -39,9 +40,9 @@ pub(super) fn read(file: &ConfigFile, includes: &mut Includes) -> Option<Importe
             Some(path) => {
                 hosts.extend(includes.read(&path, &|_| true, &mut imported.report).into_iter().map(|it| (it.text, id)))
             }
-            None => imported
-                .report
-                .lose("dnsmasq also answers from this file; copy it beside the main file, or add no-hosts"),
+            // On most machines the file has only their own names. This option shows that it has those of the network.
+            None if lines.has("expand-hosts") => imported.report.lose(ABSENT_HOSTS),
+            None => imported.report.note(ABSENT_HOSTS),
         }
     }
     import(&lines, &hosts, includes, &mut imported);

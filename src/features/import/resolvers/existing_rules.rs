@@ -12,6 +12,7 @@ use crate::features::blocking::report::POLICY_NAMES;
 use crate::features::devices::DeviceReport;
 use crate::features::history::{NamesFor, OneChange};
 use crate::text::shell_word;
+use crate::zone::Name;
 
 /// Whether the cluster allows a subject, for the rules without a schedule.
 #[derive(Default)]
@@ -25,7 +26,7 @@ impl ExistingRules {
         (blocking, devices): (&BlockingReport, &[DeviceReport]),
     ) -> Result<ExistingRules, ClientError> {
         let mut rules = BTreeMap::new();
-        for scope in scopes {
+        for scope in scopes.filter(|it| **it != Scope::All).chain([&Scope::All]) {
             let zone = match scope {
                 Scope::All => Some(policy_zone()),
                 Scope::Group(name) if blocking.groups.iter().any(|it| it.name == *name) => group_origin(name),
@@ -46,6 +47,11 @@ impl ExistingRules {
             rules.extend(clients.map(|client| (key(Scope::Device(client), &rule.name), rule.allow)));
         }
         Ok(ExistingRules(rules))
+    }
+
+    /// Whether a rule allows this name for all clients.
+    pub(super) fn allows(&self, name: &Name) -> bool {
+        self.0.get(&key(Scope::All, &name.to_string())) == Some(&true)
     }
 
     /// Whether a rule would replace its opposite. That is reported.

@@ -212,7 +212,15 @@ impl Imported {
         }
         let Some(existing) = existing else {
             let content = text_of(&render(&new_policy_zone(&zone), None)) + &records.concat();
-            let declare = DeclareOne { zone, content, source: None, prune: false, may_shrink: true, expect: None };
+            let declare = DeclareOne {
+                zone,
+                content,
+                source: None,
+                private: false,
+                prune: false,
+                may_shrink: true,
+                expect: None,
+            };
             return Some(OneChange::Declare(declare));
         };
         // A deployment would write the other records again, and so override their concurrent removal.

@@ -6,7 +6,7 @@ use std::iter::successors;
 use ipnet::IpNet;
 
 use super::existing_rules::ExistingRules;
-use super::imported::{Imported, ZONE, short_name};
+use super::imported::{Imported, REAL_ANSWER, ZONE, short_name};
 use super::report::OptionId;
 use super::rules::Scope;
 use super::settings::{WantedRoute, route_key};
@@ -47,6 +47,8 @@ pub(super) struct Existing {
     pub(super) devices: Vec<DeviceReport>,
     pub(super) rules: ExistingRules,
     pub(super) local: Vec<LocalRecord>,
+    /// The origins of its zones.
+    pub(super) origins: BTreeSet<Name>,
     /// The policy zone of earlier imports.
     pub(super) zone: Option<Zone>,
 }
@@ -80,6 +82,7 @@ impl Imported {
         let rules = self.take_rules(&existing.local.iter().map(|record| &record.name).collect());
         let local = self.take_local_names(&existing.local);
         self.settle();
+        self.report_overridden(&existing);
         let has_rules = self.names.values().any(|answers| !answers.is_empty());
         self.add_to("resolver.policies", has_rules.then_some(ZONE));
         self.fit_routes(&existing);
@@ -99,6 +102,24 @@ impl Imported {
         pieces
             .extend(self.zones.drain(..).map(OneChange::Declare).chain(policy).map(|zone| (zone, OptionId::default())));
         pieces
+    }
+
+    /// Reports the rules for single names that the cluster's zones or its allow rules override.
+    fn report_overridden(&mut self, existing: &Existing) {
+        let rules = self.names.iter().filter(|(_, answers)| answers.iter().any(|it| it != REAL_ANSWER));
+        for (name, _) in rules.filter(|(name, _)| !name.is_wildcard()) {
+            let mut domains = successors(Some(name.clone()), Name::parent).filter(|it| !it.is_root());
+            let reason = domains.find_map(|domain| match existing.origins.contains(&domain) {
+                true => Some(format!("the zone {domain} answers for that name; change its records instead")),
+                false => existing.rules.allows(&domain).then(|| {
+                    format!("the cluster keeps its rule that allows {domain}; `grapevine unblock {domain}` removes it")
+                }),
+            });
+            if let Some(reason) = reason {
+                self.report.begin_key(&format!("the rule for {name}"));
+                self.report.lose(reason);
+            }
+        }
     }
 
     /// Renames the groups whose names the cluster uses for other clients. Those would otherwise get the imported rules.

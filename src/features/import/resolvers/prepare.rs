@@ -1,11 +1,13 @@
 //! Reads a cluster's configuration through its API, and finds the changes of an import that it accepts.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::existing_rules::ExistingRules;
 use super::imported::{Imported, ZONE};
 use super::plan::{Existing, Piece};
 use super::report::Report;
+use crate::admin::NEEDS_CONFIRMATION;
 use crate::client::{ClientError, ControlClient};
 use crate::cluster::ZONES;
 use crate::features::blocking::report::BLOCKING;
@@ -13,10 +15,10 @@ use crate::features::devices::DEVICES;
 use crate::features::history::{COMMIT_SET, ChangeSet, OneChange, SHOW};
 use crate::features::local::LOCAL;
 use crate::features::resolver::SILENT_UPSTREAMS;
-use crate::features::settings::{ChangeSetting, SETTINGS, WOULD_LOSE};
+use crate::features::settings::{ChangeSetting, SETTINGS};
 use crate::features::zones::parse_zone;
 use crate::node::WaitFor;
-use crate::zone::Zone;
+use crate::zone::{Name, Zone};
 
 /// How long to wait for the other nodes.
 const SPREAD_TIME: Duration = Duration::from_secs(10);
@@ -90,7 +92,7 @@ async fn accepted(
             (Some((status, reason)), [(change, option)]) => {
                 report.at(*option).lose(reason);
                 // It only needs the confirmation, which the loss now asks for.
-                if let (true, OneChange::Setting(setting)) = (status == WOULD_LOSE, change) {
+                if let (true, OneChange::Setting(setting)) = (status == NEEDS_CONFIRMATION, change) {
                     accepted.push(OneChange::Setting(ChangeSetting { accept_loss: true, ..setting.clone() }));
                 }
             }
@@ -122,7 +124,7 @@ fn append(changes: &mut Vec<OneChange>, piece: OneChange) {
     }
 }
 
-/// The status and the reason with which the cluster refuses the content of these changes. A missing permission or a failure of the node is an error.
+/// The status and the reason if the cluster refuses these changes for their content.
 async fn refusal(client: &ControlClient, changes: &[OneChange]) -> Result<Option<(u16, String)>, ClientError> {
     let request = ChangeSet { changes: changes.to_vec(), dry_run: true, ..ChangeSet::default() };
     match client.send(COMMIT_SET.with(&request).longer_by(IMPORT_TIMEOUT)).await {
@@ -139,21 +141,26 @@ async fn existing(client: &ControlClient, imported: &mut Imported) -> Result<Exi
     let needs_devices =
         !imported.devices.is_empty() || !blocking.groups.is_empty() || !blocking.device_rules.is_empty();
     let devices = if needs_devices { client.send(DEVICES).await?.devices } else { Vec::new() };
+    let origins = BTreeSet::from_iter(client.send(ZONES).await?.into_iter().map(|zone| zone.origin));
     Ok(Existing {
         rules: ExistingRules::fetch(client, imported.rules.keys(), (&blocking, &devices)).await?,
         settings: client.send(SETTINGS).await?,
         blocking,
         devices,
         local,
-        zone: policy_zone(client, imported).await?,
+        zone: policy_zone(client, &origins, imported).await?,
+        origins,
     })
 }
 
 /// The policy zone of earlier imports. A declaration does not prune a zone that is unknown here.
-async fn policy_zone(client: &ControlClient, imported: &mut Imported) -> Result<Option<Zone>, ClientError> {
-    let mut origins = client.send(ZONES).await?.into_iter().map(|zone| zone.origin);
-    let Some(origin) = origins.find(|origin| origin.to_string() == ZONE) else { return Ok(None) };
-    let parsed = parse_zone(&origin, ZONE, &client.send(SHOW.of(&origin)).await?.text);
+async fn policy_zone(
+    client: &ControlClient,
+    origins: &BTreeSet<Name>,
+    imported: &mut Imported,
+) -> Result<Option<Zone>, ClientError> {
+    let Some(origin) = origins.iter().find(|origin| origin.to_string() == ZONE) else { return Ok(None) };
+    let parsed = parse_zone(origin, ZONE, &client.send(SHOW.of(origin)).await?.text);
     let report = |error| {
         imported.report.begin_key("the policy zone `imported`");
         imported.report.lose(format!("it cannot be read, so the rules of earlier imports may be replaced: {error}"));

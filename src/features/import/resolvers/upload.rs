@@ -14,12 +14,12 @@ use super::detect;
 use super::includes::Includes;
 use super::prepare::{Prepared, silent_upstreams};
 use super::report::Lists;
+use crate::admin::NEEDS_CONFIRMATION;
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, read};
 use crate::client::ClientError;
 use crate::cluster::blocking;
 use crate::features::import::feature::Ctx;
-use crate::features::settings::WOULD_LOSE;
 use crate::host::block_on;
 use crate::transaction::ChangedSet;
 
@@ -55,9 +55,10 @@ pub(crate) const IMPORT: ApiRequest<ImportRequest, ImportReport> =
     post_body("/v1/import", "Import the configuration or the backup of another resolver, as one change");
 
 pub(crate) async fn import(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<ImportReport>, ApiError> {
-    let (client, text) = (shared.own_client()?, body.clone());
+    let (client, text, is_confirmed) = (shared.own_client()?, body.clone(), caller.is_confirmed());
     let prepare = move || {
         let ImportRequest { name, content, dry_run, accept_loss } = read(&text)?;
+        let accept_loss = accept_loss || is_confirmed;
         let refuse = |reason: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("{name}: {reason}"));
         let bytes =
             BASE64.decode(content.as_bytes()).map_err(|error| refuse(format!("it is not in Base64: {error}")))?;
@@ -68,7 +69,7 @@ pub(crate) async fn import(State(shared): Ctx, caller: Caller, body: Bytes) -> R
         let prepared = prepared.map_err(unavailable)?;
         let options = imported.report.into_lists();
         match options.consequence().filter(|_| !accept_loss && !dry_run && !prepared.request.changes.is_empty()) {
-            Some(consequence) => Err(ApiError::new(WOULD_LOSE, consequence)),
+            Some(consequence) => Err(ApiError::new(NEEDS_CONFIRMATION, consequence)),
             None => Ok((prepared.accepting(accept_loss), prepared.changes_settings(), options)),
         }
     };

@@ -41,7 +41,11 @@ pub(crate) fn run(args: &ZoneMirrorArgs) -> Result<Exit, CommandFailure> {
         let (primaries, key) = (args.primaries.clone(), args.key.clone());
         let request = MirrorRequest { primaries, key, no_key, catalog, no_catalog };
         ask(client.send(MIRROR.with(&request).of(origin)))?;
-        print(&format!("{origin} is a secondary zone; `grapevine zone mirror` shows its state\n"))?;
+        let (from, key) =
+            (args.primaries.join(", "), args.key.as_ref().map_or_default(|key| format!(" with the key {key}")));
+        print(&format!(
+            "{origin} is a secondary zone, and waits for a transfer from {from}{key}; `grapevine zone mirror` shows its state\n"
+        ))?;
         return Ok(Exit::Ok);
     }
     let mirrors = ask(client.send(MIRRORS))?;

@@ -6,9 +6,7 @@ use std::process::Command;
 
 use ipnet::IpNet;
 
-use crate::cli::{
-    CommandFailure, ConfirmArgs, ControlArgs, Exit, OrExit, OutputArgs, ShowArgs, TextTable, ago, ask, print,
-};
+use crate::cli::{CommandFailure, ControlArgs, Exit, OrExit, OutputArgs, ShowArgs, TextTable, ago, ask, print};
 use crate::client::ControlClient;
 use crate::features::service_address::conflicts::about_conflicts;
 use crate::features::service_address::handlers::SERVICE_ADDRESSES;
@@ -43,8 +41,6 @@ pub(crate) struct AddressArgs {
     #[arg(required = true, value_name = "ADDRESS")]
     addresses: Vec<IpAddr>,
     #[command(flatten)]
-    confirm: ConfirmArgs,
-    #[command(flatten)]
     control: ControlArgs,
 }
 
@@ -70,7 +66,7 @@ pub(crate) fn run(command: &ServiceCommand) -> Result<Exit, CommandFailure> {
                 let message = format!("{unknown} is not a service address; `grapevine service list` shows all");
                 return Err(CommandFailure::say(Exit::Refused, message));
             }
-            edit(&client, args, &ChangeSetting { remove: texts(&args.addresses), ..ChangeSetting::of(SERVICE) })
+            edit(&client, &ChangeSetting { remove: texts(&args.addresses), ..ChangeSetting::of(SERVICE) })
         }
         ServiceCommand::List(args) => list(args),
         ServiceCommand::Show(args) => {
@@ -96,7 +92,7 @@ fn add(AddArgs { addresses: args, site, all_sites }: &AddArgs) -> Result<Exit, C
     let new: Vec<SiteLimit> =
         limited.map(|&address| SiteLimit { address, sites: site.iter().cloned().collect() }).collect();
     if old == new {
-        return edit(&client, args, &request);
+        return edit(&client, &request);
     }
     // A refused command must not leave its first step behind.
     plan.addresses.extend(&args.addresses);
@@ -111,13 +107,13 @@ fn add(AddArgs { addresses: args, site, all_sites }: &AddArgs) -> Result<Exit, C
     }
     let set_limits = |add: &[SiteLimit], remove: &[SiteLimit]| {
         let request = ChangeSetting { add: texts(add), remove: texts(remove), ..ChangeSetting::of(SITES) };
-        change_as(&client, &args.confirm, &request)
+        change_as(&client, &request)
     };
     for node in set_limits(&new, &old)?.others {
         let reason = node.problem.as_deref().unwrap_or("its file has another value");
         print(&format!("{} ignores the site limits: {reason}\n", node.node))?;
     }
-    edit(&client, args, &request).or_else(|refusal| set_limits(&old, &new).and(Err(refusal)))
+    edit(&client, &request).or_else(|refusal| set_limits(&old, &new).and(Err(refusal)))
 }
 
 /// The cluster's settings for service addresses.
@@ -136,8 +132,8 @@ fn texts(values: &[impl ToString]) -> Vec<String> {
     values.iter().map(ToString::to_string).collect()
 }
 
-fn edit(client: &ControlClient, args: &AddressArgs, request: &ChangeSetting) -> Result<Exit, CommandFailure> {
-    let made = change_as(client, &args.confirm, request)?;
+fn edit(client: &ControlClient, request: &ChangeSetting) -> Result<Exit, CommandFailure> {
+    let made = change_as(client, request)?;
     let (nodes, known) =
         (made.used_by.len() + made.others.len() + made.late.len(), addresses(made.change.value.as_deref()));
     let shown = if known.is_empty() { "none".to_owned() } else { texts(&known).join(", ") };

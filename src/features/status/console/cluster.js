@@ -119,10 +119,7 @@ function addAddress() {
 function addressRow(it) {
   const { address, holders, next, sites } = it;
   const remove = () =>
-    save(
-      (accept_loss) => commit({ setting: { key: SETTING, remove: [address], accept_loss } }),
-      `Removed the service address ${address}`,
-    );
+    save(() => commit({ setting: { key: SETTING, remove: [address] } }), `Removed the service address ${address}`);
   const served = holders.length
     ? [
         bold(shortList(holders.map((holder) => holder.node))),

@@ -1,6 +1,6 @@
 //! `grapevine zone adopt`: turns a zone that was made elsewhere into one that is edited here.
 
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, warn, wrap};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, warn, wrap};
 use crate::features::secondary::Adopted;
 use crate::features::zones::adopt::{ADOPT_ZONE, AdoptZone};
 use crate::zone::Name;
@@ -15,15 +15,13 @@ pub(crate) struct ZoneAdoptArgs {
     /// The zone
     origin: Name,
     #[command(flatten)]
-    confirm: ConfirmArgs,
-    #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
     json: JsonArgs,
 }
 
 pub(crate) fn run(args: &ZoneAdoptArgs) -> Result<Exit, CommandFailure> {
-    let request = AdoptZone { only_if_safe: !args.confirm.is_given() };
+    let request = AdoptZone { only_if_safe: !args.control.confirm.is_given() };
     let adopted = args.control.ask(ADOPT_ZONE.with(&Some(request)).of(&args.origin))?;
     args.json.print(&adopted, || render(&adopted))?;
     if !args.json.json {

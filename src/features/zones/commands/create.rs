@@ -56,6 +56,7 @@ pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
     let request = DeclareRequest {
         content: if args.private { format!("{PRIVATE_LINE}\n{content}") } else { content },
         only_create: true,
+        private: args.private,
         who: os_user(),
         // The next command may go to another node.
         wait: WaitFor::All,

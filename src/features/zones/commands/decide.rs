@@ -1,8 +1,7 @@
 //! `grapevine zone approve` and `grapevine zone reject`: decide about a held file, on this node or another.
 
 use crate::admin::ApiCall;
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, warn};
-use crate::client::WOULD_DELETE;
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, warn};
 use crate::cluster::DecisionReport;
 use crate::features::zones::decide::decision_request;
 use crate::working_copy::Decision;
@@ -29,15 +28,11 @@ pub(crate) struct ZoneDecideArgs {
 pub(crate) struct ZoneApproveArgs {
     #[command(flatten)]
     decide: ZoneDecideArgs,
-    #[command(flatten)]
-    confirm: ConfirmArgs,
 }
 
 pub(crate) fn approve(args: &ZoneApproveArgs) -> Result<Exit, CommandFailure> {
-    let ZoneApproveArgs { decide, confirm } = args;
-    let client = decide.control.client()?;
-    let request = async |may_delete| client.send(decide.request(Decision::Approve, may_delete)).await;
-    decide.show(&confirm.send((WOULD_DELETE, "Delete it?", "nothing was deleted"), request)?)
+    let ZoneApproveArgs { decide } = args;
+    decide.show(&decide.control.ask(decide.request(Decision::Approve, decide.control.confirm.is_given()))?)
 }
 
 pub(crate) fn reject(args: &ZoneDecideArgs) -> Result<Exit, CommandFailure> {

@@ -1,6 +1,6 @@
 //! `grapevine zone remove`: deletes a zone on every node.
 
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, wrap};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, wrap};
 use crate::cluster::{DELETE_ZONE, Deleted, ZoneReport};
 use crate::features::zones::handlers::ZONE;
 
@@ -13,8 +13,6 @@ pub(crate) struct ZoneDeleteArgs {
     #[command(flatten)]
     origin: ZoneArg,
     #[command(flatten)]
-    confirm: ConfirmArgs,
-    #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
     json: JsonArgs,
@@ -23,11 +21,11 @@ pub(crate) struct ZoneDeleteArgs {
 pub(crate) fn run(args: &ZoneDeleteArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
     // A zone that was never received from its primary has no content to ask about.
-    if args.confirm.asks()
+    if args.control.confirm.asks()
         && let Ok(ZoneReport { zone, .. }) = ask(client.send(ZONE.of(&args.origin)))
     {
         let question = format!("Delete {} with {} records on every node?", args.origin, zone.records);
-        args.confirm.ask(&question, "nothing was deleted")?;
+        args.control.confirm.ask(&question, "nothing was deleted")?;
     }
     let deleted = ask(client.send(DELETE_ZONE.of(&args.origin)))?;
     args.json.print(&deleted, || render(&deleted))?;
@@ -37,8 +35,8 @@ pub(crate) fn run(args: &ZoneDeleteArgs) -> Result<Exit, CommandFailure> {
 fn render(deleted: &Deleted) -> String {
     let Deleted { origin, serial, still_served, restore, warning } = deleted;
     let mut text = match (serial, still_served) {
-        (0, _) => format!("{origin} is deleted here; the other nodes follow\n"),
-        (_, false) => format!("{origin} is deleted here (last serial {serial}); the other nodes follow\n"),
+        (0, _) => format!("{origin} is deleted here; any other nodes follow\n"),
+        (_, false) => format!("{origin} is deleted here (last serial {serial}); any other nodes follow\n"),
         (_, true) => format!(
             "{origin} is deleted (last serial {serial}), but this node still answers for it: `grapevine status` \
              shows the reason\n"

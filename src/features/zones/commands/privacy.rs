@@ -1,7 +1,6 @@
 //! `grapevine zone set`: makes a zone private or public.
 
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, warn};
-use crate::client::ClientError;
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, warn};
 use crate::features::zones::privacy::{PrivacyReport, PrivacyRequest, SET_PRIVACY, without_clients};
 use crate::zone::Name;
 
@@ -17,8 +16,6 @@ pub(crate) struct ZoneSetArgs {
     #[arg(value_parser = ["private", "public"])]
     visibility: String,
     #[command(flatten)]
-    confirm: ConfirmArgs,
-    #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
     json: JsonArgs,
@@ -26,17 +23,11 @@ pub(crate) struct ZoneSetArgs {
 
 pub(crate) fn run(args: &ZoneSetArgs) -> Result<Exit, CommandFailure> {
     let (client, origin, private) = (args.control.client()?, &args.origin, args.visibility == "private");
-    let send = async |in_advance| -> Result<_, ClientError> {
-        client.send_confirmed(SET_PRIVACY.with(&PrivacyRequest { private, in_advance }).of(origin)).await
-    };
-    let (report, members) = if private {
-        args.confirm.send((404, "Make it private before it is created?", "nothing was changed"), send)?
-    } else {
-        if args.confirm.asks() {
-            args.confirm.ask(&format!("Let every client query {origin}?"), "nothing was changed")?;
-        }
-        ask(send(false))?
-    };
+    if !private && args.control.confirm.asks() {
+        args.control.confirm.ask(&format!("Let every client query {origin}?"), "nothing was changed")?;
+    }
+    let request = PrivacyRequest { private, in_advance: false };
+    let (report, members) = ask(client.send_confirmed(SET_PRIVACY.with(&request).of(origin)))?;
     args.json.print(&report, || render(&report, &members.nodes()))?;
     if let Some(names) = members.missing() {
         let before = if private { "answers every client" } else { "refuses clients without a rule" };

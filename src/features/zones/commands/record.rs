@@ -95,7 +95,6 @@ pub(crate) fn run(command: &RecordCommand) -> Result<Exit, CommandFailure> {
         dry_run: args.dry_run,
         expect: args.expect,
         seen: String::new(),
-        accept_loss: false,
         who: os_user(),
         note: args.waiting.note.clone(),
     };

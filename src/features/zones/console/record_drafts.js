@@ -95,7 +95,7 @@ export class RecordDrafts {
   }
 
   /** @param {RecordDraft[]} drafts @param {boolean} isDryRun @returns {Promise<Edited>} */
-  async #send(drafts, isDryRun, accept_loss = true) {
+  async #send(drafts, isDryRun) {
     const seen = drafts
       .flatMap((it) => it.rivals ?? it.row)
       .filter((it) => it.rtype !== "SOA")
@@ -108,7 +108,6 @@ export class RecordDrafts {
       seen: seen.join("\n"),
       source: "record",
       dry_run: isDryRun,
-      accept_loss,
       wait: isDryRun ? "local" : "all",
     });
   }
@@ -133,8 +132,8 @@ export class RecordDrafts {
 
   /** Saves drafts. One with a conflict replaces its rivals. Errors go to the drafts that cause them. */
   async store(drafts = this.changed()) {
-    const request = async (/** @type {boolean} */ acceptsLoss) => {
-      const result = await this.#send(drafts, false, acceptsLoss);
+    const request = async () => {
+      const result = await this.#send(drafts, false);
       drafts.forEach(this.discard);
       return result;
     };

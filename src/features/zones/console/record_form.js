@@ -116,7 +116,7 @@ export function addRecord(zone, record) {
     ...record,
     name: ownerName(record.type === "PTR" ? reverseName(record.name) : record.name, zone),
   });
-  const request = (/** @type {boolean} */ accept_loss) =>
-    post(`/v1/zones/${segment(zone)}/records`, { verb: "add", lines, accept_loss, source: "record", wait: "all" });
+  const request = () =>
+    post(`/v1/zones/${segment(zone)}/records`, { verb: "add", lines, source: "record", wait: "all" });
   return save(request, `Added “${lines.length > 80 ? `${lines.slice(0, 80)}…` : lines}” to ${displayName(zone)}`);
 }

@@ -44,10 +44,7 @@ export async function editText(origin, records) {
   async function submit({ content }) {
     const planned = await authorised(() => post(`${url}/text`, { base, content, dry_run: true }));
     await confirmAction("Preview", editPreview(planned), "Save changes", "primary");
-    await save(
-      (accept_loss) => post(`${url}/text`, { base, content, accept_loss, wait: "all" }),
-      `Saved ${displayName(origin)}`,
-    );
+    await save(() => post(`${url}/text`, { base, content, wait: "all" }), `Saved ${displayName(origin)}`);
   }
   await dialog(displayName(origin), field("Zone file", textarea("content", base, { rows: 18 })), {
     label: "Preview changes",

@@ -147,7 +147,7 @@ fn random_views_have_the_answers_of_bind_and_valid_signatures() {
     for round in 0..3 {
         let (scene, at) = (&cluster.scene, free_address());
         let _bind = start_named(scene, at, &write_zones(scene, &mut rng));
-        command(&cluster.nodes[0], &format!("apply --force --together --wait all {}", text(&scene.path("git"))));
+        command(&cluster.nodes[0], &format!("apply --yes --together --wait all {}", text(&scene.path("git"))));
         for zone in (2..ZONES).filter(|_| round == 0) {
             command(&cluster.nodes[0], &format!("dnssec sign z{zone}.test {}", ["", "--denial nsec3"][zone % 2]));
         }

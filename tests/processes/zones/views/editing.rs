@@ -153,7 +153,7 @@ fn edits_that_break_a_view_are_reported() {
         ("zone add lan", "such as p.lan., are not answered"),
         ("record add example.test ns2 HIDE", "has no A or AAAA"),
     ] {
-        let output = said(&node.ctl(&Vec::from_iter(edit.split(' ').chain(["--view", "inside"]))));
+        let output = said(&node.ctl(&Vec::from_iter(edit.split(' ').chain(["--view", "inside", "--yes"]))));
         assert!(output.contains(warning), "{output}");
         until(warning, || node.status()["overview"]["notices"].to_string().contains(warning));
     }

@@ -19,8 +19,8 @@ const PLANT: &str = "settings set dns.reverse-names true
     view add inside 127.1.0.0/16 127.0.0.1
     record add example.test secret A 10.66.66.66 --view inside --note secret
     record add example.test ns2 A 10.66.66.66 --view inside
-    record add example.test secret CHECK tcp:1 --view inside
-    record add example.test secret-loop ALIAS secret-loop --view inside
+    record add example.test secret CHECK tcp:1 --view inside --yes
+    record add example.test secret-loop ALIAS secret-loop --view inside --yes
     record add example.test own ALIAS secret --view inside
     record add example.test public ALIAS ns2
     record add example.test sly ALIAS ns2.example.test.@inside.
