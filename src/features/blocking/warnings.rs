@@ -283,6 +283,6 @@ pub(super) fn ended_blocking(effect: &Effect<'_>) -> Vec<Diagnostic> {
         effect.changed_setting("resolver.policies").is_some_and(|[old, new]| applies(&old) && !applies(&new));
     let blocks =
         || zones.get(&origin).is_some_and(|it| rule_count(it) > 0) || !zones.state().blocking().lists.is_empty();
-    let text = || format!("the rules and blocklists stop applying, because resolver.policies lacks {origin}");
+    let text = || format!("the rules and blocklists stop applying if resolver.policies lacks {origin}");
     WarningCode::Loss.all((is_dropped && blocks()).then(text))
 }

@@ -115,7 +115,9 @@ impl UsersFeature {
         }
         let invalid_scope = |error: ScopeError| refuse(error.to_string());
         let rights: Option<UserScope> = rights.map(|rights| rights.parse()).transpose().map_err(invalid_scope)?;
-        caller.confirm(rights.as_ref().and_then(|rights| rights.scope.warning(&[])))?;
+        caller.confirm(
+            rights.as_ref().and_then(|rights| rights.scope.warning(&[]).or_else(|| rights.scope.misfit(&name))),
+        )?;
         let hash = match (password, hash) {
             (Some(password), None) => {
                 let hashed = spawn_blocking(move || hash_password(&password)).await;

@@ -83,8 +83,9 @@ pub(crate) async fn delete(
         format!("the next download recreates this zone; to remove the list: `grapevine blocklist remove {}`", list.name)
     });
     let transaction = Transaction::new(vec![Part::Delete(origin.clone())], source_of(&caller));
+    // The request names all that is lost.
     let Edited { serial, served, warnings, .. } =
-        shared.transactions.commit(&caller, transaction, None).await?.into_zone(&origin);
+        shared.transactions.commit(&caller.confirmed(), transaction, None).await?.into_zone(&origin);
     let restore = match followed {
         Some(mirror) => follow_command(&mirror),
         // The groups, devices, lists and pauses of `rpz` are not records, and a deployment would unpack a large list.

@@ -11,7 +11,8 @@ use crate::support::web_server::{Behaviour, WebServer};
 fn a_check_can_be_added_permitted_changed_and_removed() {
     let (cluster, port, [dead, alive]) = (cluster_with_pages(1), free_address().port(), ["127.0.68.1", "127.0.68.2"]);
     let await_answer = |expected: &[&str]| cluster.await_answer("www.example.test.", RecordType::A, expected);
-    let _servers = [(dead, 503), (alive, 200)].map(|(it, status)| WebServer::start(it, port, Behaviour::Status(status)));
+    let _servers =
+        [(dead, 503), (alive, 200)].map(|(it, status)| WebServer::start(it, port, Behaviour::Status(status)));
     cluster.nodes[0].told(&["record", "set", ORIGIN, "www", "A", dead, alive]);
     let browser = logged_in(&cluster.nodes[0], "admin", "checks");
     browser.press("Add check");

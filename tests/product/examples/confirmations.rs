@@ -169,8 +169,10 @@ fn deployments_and_imports_ask_before_their_first_change() {
     }
 
     let child = write("kid.a.test.zone", &format!("{head}pc 60 A 192.0.2.7\n"));
-    assert_refused(node, &format!("apply --together {first} {child}"), "hides the records");
+    for apply in ["apply", "apply --together"] {
+        assert_refused(node, &format!("{apply} {first} {child}"), "hides the records");
+    }
     node.run(&format!("apply {first}"));
-    node.run(&format!("apply --together {} {child}", write("a.test.zone", head)));
+    node.run(&format!("apply {} {child}", write("a.test.zone", head)));
     assert_eq!(node.lookup("pc.kid.a.test", "A"), ["192.0.2.7"]);
 }

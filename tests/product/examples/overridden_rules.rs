@@ -46,7 +46,7 @@ fn the_warnings_about_a_blocked_local_name_match_the_answer() {
         let listed: Value = serde_json::from_str(&listed).expect("JSON");
         assert_eq!((listed[0]["name"].as_str(), listed[0]["local_name"].as_str()), (Some("nas.example"), local_name));
     }
-    node.run("zone add nas.example");
+    node.run("zone add nas.example --yes");
     assert!(!said("block nas.example").contains("local name"), "the zone hides it");
     assert_eq!(said("block"), warning("tv.example."));
 }

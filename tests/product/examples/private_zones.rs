@@ -72,7 +72,7 @@ fn no_alias_and_no_reverse_name_leads_others_into_the_zone() {
          access add 10.1.0.0/16 query secret.test",
     );
     cluster.await_answer("flat.example.test", "A", &[MARKERS[1]]);
-    node.run("zone set secret.test private");
+    node.run("zone set secret.test private --yes");
     cluster.await_answer("flat.example.test", "A", &[]);
     node.run_all("zone add team.test --private\naccess add 10.2.0.0/16 query team.test");
     let warning = node.ctl(&["record", "add", "team.test", "flat ALIAS db.secret.test."]).said();
@@ -227,7 +227,7 @@ fn no_http_route_names_the_zone_to_anonymous_callers_even_if_they_may_read_other
     node.run_all(PLANT);
     node.run_all(
         "record add secret.test loop ALIAS loop --yes
-         record add secret.test db CHECK tcp:1
+         record add secret.test db CHECK tcp:1 --yes
          dnssec sign secret.test
          zone set secret-copy.test private --yes
          zone mirror secret-copy.test 192.0.2.99

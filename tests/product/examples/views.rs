@@ -138,7 +138,8 @@ fn an_edit_without_effect_creates_no_overlay() {
         assert!(is_refused || !edit.contains("--expect"), "{outcome:?}");
     }
     let removal = json!({ "records": { "zone": format!("{ORIGIN}.@inside"), "verb": "delete", "lines": "www A" } });
-    let response = node.control("POST", "/v1/changes", &json!({ "changes": [removal] }).to_string());
+    let (set, confirmed) = (json!({ "changes": [removal] }).to_string(), [("x-grapevine-confirm", "true")]);
+    let response = node.request(None, ("POST", "/v1/changes"), &confirmed, &set);
     assert_eq!((response.status, node.run("change list")), (200, before), "{response:?}");
 }
 

@@ -292,6 +292,8 @@ impl Run {
             (0..3).for_each(|node| self.synchronise(node));
         }
         match dry_run {
+            // A dry run has the reasons for a confirmation as warnings.
+            Some(dry) if dry.verdict == Verdict::Done && outcome.asks_about(&dry.warnings()) => {}
             Some(dry) if dry.verdict != outcome.verdict => {
                 self.violate(format!("{law}: a dry run has another result"), format!("{dry:?}, then {outcome:?}"))
             }

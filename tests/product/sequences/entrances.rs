@@ -49,6 +49,12 @@ impl Outcome {
         let is_of_change = |line: &&str| line.starts_with("warning") && !is_timeout(line);
         self.said.lines().filter(is_of_change).collect()
     }
+
+    /// Whether the command was refused until it is confirmed, with one of these warnings as the reason.
+    pub(super) fn asks_about(&self, warnings: &[&str]) -> bool {
+        let is_reason = |warning: &&str| self.said.contains(warning.trim_start_matches("warning: "));
+        self.said.contains("confirm it with --yes") && warnings.iter().any(is_reason)
+    }
 }
 
 impl Run {

@@ -17,7 +17,7 @@ use crate::features::views::known_views;
 use crate::features::zones::{DECLARE_ZONE, DeclareRequest, ZoneFileArgs, include, possible_view, read};
 use crate::master::{Level, ZoneFile, render};
 use crate::transaction::Edited;
-use crate::zone::{Name, ViewName};
+use crate::zone::{Name, ViewName, catalog_name};
 
 /// Deploys zone files declaratively
 ///
@@ -84,7 +84,7 @@ pub(crate) fn run(args: &ApplyArgs) -> Result<Exit, CommandFailure> {
     }
     let client = views.and_then(|_| args.control.client())?;
     if args.together {
-        return args.deploy_as_set(&client, deployments);
+        return args.deploy_as_set(&client, &deployments);
     }
     let is_single = deployments.len() == 1;
     let client = if is_single { client } else { client.in_one_change() };
@@ -133,9 +133,16 @@ impl ApplyArgs {
 
     /// Asks about all zones before the first one is changed. Their deployments report any refusals.
     fn confirmed(&self, client: ControlClient, deployments: &[Deployment]) -> Result<ControlClient, CommandFailure> {
-        let previews =
-            deployments.iter().filter(|_| !client.has_consent()).filter_map(|it| self.deploy(&client, it, true).ok());
-        let questions = Vec::from_iter(previews.flat_map(|preview| preview.questions()));
+        if client.has_consent() {
+            return Ok(client);
+        }
+        // A change set is judged by its final state. It cannot have pre-signed zones, or come from a token for records.
+        let questions = match ask(client.send(COMMIT_SET.with(&self.change_set(deployments, true)))) {
+            Ok(preview) => preview.into_zone(&catalog_name()).questions(),
+            Err(_) => {
+                deployments.iter().flat_map(|it| self.deploy(&client, it, true)).flat_map(|it| it.questions()).collect()
+            }
+        };
         if !questions.is_empty() {
             let reasons = format!("nothing was deployed, because {}", questions.join("; "));
             self.control.confirm.require(&reasons, "Continue anyway?", "nothing was deployed")?;
@@ -143,28 +150,31 @@ impl ApplyArgs {
         Ok(client.with_consent(Consent::Given))
     }
 
-    fn deploy_as_set(&self, client: &ControlClient, deployments: Vec<Deployment>) -> Result<Exit, CommandFailure> {
-        let count = deployments.len();
-        let declare = |Deployment { path, origin, content, is_private }| {
+    fn change_set(&self, deployments: &[Deployment], dry_run: bool) -> ChangeSet {
+        let declare = |Deployment { path, origin, content, is_private }: &Deployment| {
             OneChange::Declare(DeclareOne {
-                content,
+                zone: origin.clone(),
+                content: content.clone(),
                 source: Some(path.display().to_string()),
-                private: is_private,
+                private: *is_private,
                 prune: self.prune,
                 may_shrink: self.force || self.control.confirm.is_given(),
-                expect: self.expected_serial(&origin),
-                zone: origin,
+                expect: self.expected_serial(origin),
             })
         };
-        let request = ChangeSet {
-            changes: deployments.into_iter().map(declare).collect(),
+        ChangeSet {
+            changes: deployments.iter().map(declare).collect(),
             request: None,
             wait: self.waiting.wait,
             timeout: self.waiting.timeout_text(),
-            dry_run: self.dry_run,
+            dry_run,
             who: os_user(),
-            note: self.waiting.note.clone().or_else(|| Some(format!("{count} zones deployed"))),
-        };
+            note: self.waiting.note.clone().or_else(|| Some(format!("{} zones deployed", deployments.len()))),
+        }
+    }
+
+    fn deploy_as_set(&self, client: &ControlClient, deployments: &[Deployment]) -> Result<Exit, CommandFailure> {
+        let request = self.change_set(deployments, self.dry_run);
         let changed = ask(client.send(COMMIT_SET.with(&request).longer_by(self.waiting.timeout)))?;
         if self.json.json {
             print_json(&changed)?;

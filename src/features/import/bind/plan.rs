@@ -81,7 +81,7 @@ impl Plan {
         plan.private = PrivateImports(restricted);
         plan.losses.extend(plan.private.losses());
         plan.note_public_view(&server);
-        plan.note_default_transfers(&server.zones);
+        plan.note_default_transfers(&server.zones, transfer.is_some());
         plan.minor.extend(plan.warnings.values().next().map(|first| {
             let files = plural(plan.warnings.len(), "zone file");
             format!("likely mistakes in {files}, which BIND may read differently, such as {first}")
@@ -240,14 +240,15 @@ impl Plan {
     }
 
     /// No rule lets every client transfer a zone, because BIND 9.20 does not either. Secondaries that rely on that default expire.
-    fn note_default_transfers(&mut self, zones: &[BindZone]) {
+    fn note_default_transfers(&mut self, zones: &[BindZone], is_transferred: bool) {
         let open =
             zones.iter().zip(&self.steps).filter(|(zone, (_, step))| zone.has_default_transfers && step.is_import());
+        // If the zones are transferred from BIND, it keeps running, and serves its secondaries.
         let (mut with_secondaries, mut others) = (BTreeSet::new(), BTreeSet::new());
         for (zone, _) in open {
             let is_primary = !matches!(zone.source, ZoneSource::Primaries(..));
             let may_have_some = zone.has_also_notify || is_primary && !self.without_secondaries.contains(&zone.origin);
-            if may_have_some { &mut with_secondaries } else { &mut others }
+            if may_have_some && !is_transferred { &mut with_secondaries } else { &mut others }
                 .insert(zone.origin.without_view().to_string());
         }
         others.retain(|zone| !with_secondaries.contains(zone));
