@@ -69,7 +69,7 @@ pub enum ClientError {
     Declined,
 }
 
-/// What a client does if the node requires a confirmation for a change.
+/// The reaction of a client if the node requires a confirmation for a change.
 #[derive(Clone, Copy, Debug, Default)]
 pub enum Consent {
     /// The request fails.

@@ -12,7 +12,7 @@ use super::state::Transactions;
 use crate::admin::{ApiError, Caller};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::node::{Applied, Declare, Part};
-use crate::zone::{Change, Name, Record, Zone, ZoneSet};
+use crate::zone::{Change, Name, Record, RecordKey, Zone, ZoneSet};
 
 /// The methods of `Feature` that complete changes, refuse them, or warn about them.
 pub(crate) trait Validator: Send + Sync {
@@ -43,6 +43,8 @@ pub(crate) struct ZoneEffect<'a> {
     pub(crate) zone: Arc<Zone>,
     /// The records that have really changed. Empty for a new zone.
     pub(crate) changes: &'a [Change],
+    /// The removed records that a deployment does not name.
+    pub(crate) displaced: &'a [RecordKey],
     pub(crate) is_created: bool,
     /// Whether the client has sent the whole zone.
     pub(crate) is_deployed: bool,
@@ -102,15 +104,15 @@ impl Transactions {
         catalog_changes: Option<&[Change]>,
     ) -> Effect<'a> {
         let mut zones = ClusterSnapshot::clone(&self.cluster.zones.load());
-        let changes = |applied: &'a Applied| applied.detail.as_deref().map_or(&[][..], |detail| &detail.changes);
         if let Some(catalog_changes) = catalog_changes {
             zones = zones.previewing(preview(&zones, parts, results), catalog_changes);
         }
         let deployed = BTreeSet::from_iter(parts.iter().filter(|it| matches!(it, Part::Declare(_))).map(Part::zone));
         let edits = results.iter().filter_map(|(origin, applied)| {
-            let is_created = applied.detail.as_ref().is_some_and(|detail| detail.created);
+            let (changes, displaced, is_created) =
+                applied.detail.as_deref().map_or_default(|it| (&it.changes[..], &it.displaced[..], it.created));
             let is_deployed = is_created || deployed.contains(origin);
-            Some(ZoneEffect { zone: zones.get(origin)?.clone(), changes: changes(applied), is_created, is_deployed })
+            Some(ZoneEffect { zone: zones.get(origin)?.clone(), changes, displaced, is_created, is_deployed })
         });
         Effect { parts, before, edits: edits.collect(), zones, dry_run: catalog_changes.is_some() }
     }

@@ -68,6 +68,9 @@ impl RecordLimits {
 
     /// Why the names match nothing in these zones, and what was probably meant. Names in limits are absolute.
     pub fn warning(&self, zones: &[&Name]) -> Option<String> {
+        if matches!(&self.types, TypeLimit::Only(types) if types.contains(&RecordType::CHECK)) {
+            return Some("the type CHECK never matches: health checks need a token with the scope edit".to_owned());
+        }
         let (star, name) = match &self.names {
             NameLimit::Exactly(name) => ("", name),
             NameLimit::Below(name) => ("*.", name),

@@ -5,13 +5,10 @@ use std::net::IpAddr;
 use super::policies::Policies;
 use super::policy::{Decision, MatchedRule, NamedRule, PolicyAction, find, rules_in};
 use crate::blocking::{Hours, PolicyZone};
-use crate::cluster_state::{ClusterSnapshot, ClusterState};
+use crate::cluster_state::ClusterSnapshot;
 use crate::devices::ClientDevice;
 use crate::querylog::{LoggedRule, PolicyMatch};
 use crate::zone::{Name, PackedRule, RecordType};
-
-/// The cluster level from which the query log has rules. The release before would take them for a part of the zone's name.
-const LOGGED_RULES_LEVEL: u8 = 9;
 
 /// A rule of a policy zone.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -78,10 +75,7 @@ impl Policies {
 
 impl Decision<'_, '_> {
     /// The same as [`Decision::describe`], for the query log.
-    pub(super) fn to_match(self, name: &[u8], state: &ClusterState) -> PolicyMatch {
-        if state.is_below_level(LOGGED_RULES_LEVEL) {
-            return PolicyMatch::new(self.zone.origin(), None);
-        }
+    pub(super) fn to_match(self, name: &[u8]) -> PolicyMatch {
         let PolicyRule { zone, rule, hours, device, .. } = self.describe(name);
         let is_network = rule.ends_with(".rpz-client-ip");
         let (subject, is_for_client) = (if is_network { "*" } else { &rule }, is_network || device.is_some());

@@ -341,7 +341,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             PolicyAction::Pass => return resolve(true),
             PolicyAction::Truncate if context.transport != Transport::Udp => return resolve(false),
             PolicyAction::Truncate => return Err(Full),
-            action => (found.zone, action, found.to_match(name.lower(), self.state)),
+            action => (found.zone, action, found.to_match(name.lower())),
         };
         match action {
             PolicyAction::Drop if is_question => Ok(Remaining::Drop(matched)),

@@ -12,7 +12,7 @@ use crate::blocking::{
 use crate::encryption::KeySealer;
 use crate::net::HardwareAddress;
 use crate::replica::following_zones;
-use crate::tables::{ClusterLevel, IgnoredRecord, ListedRow, Schema, Tables};
+use crate::tables::{IgnoredRecord, ListedRow, Schema, Tables};
 use crate::zone::{Name, NameMap, PrivateZones, Zone, ZoneSet, catalog_name};
 
 /// The cluster's configuration, which all nodes share.
@@ -139,11 +139,6 @@ impl ClusterState {
     /// The cluster's configuration.
     pub fn tables(&self) -> &Tables {
         self.latest.tables()
-    }
-
-    /// Whether the stored cluster level is lower than this one. A node that never had a peer stores none.
-    pub fn is_below_level(&self, level: u8) -> bool {
-        ClusterLevel::of(self.tables()).is_some_and(|stored| stored < level)
     }
 
     /// The rows of one table, without secrets.

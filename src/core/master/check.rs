@@ -484,7 +484,10 @@ impl Checks<'_> {
     fn alias(&mut self, node: NameEntry<'_>, rrset: Rrset<'_>) {
         for rdata in rrset.rdatas() {
             let Ok(target) = Name::from_wire(rdata) else { continue };
-            if self.target(&target) == TargetStatus::NoAddress && self.zone.get(target.as_wire()).is_none() {
+            if rrset.rtype == RecordType::CNAME && target == node.name() {
+                let message = format!("the CNAME record of {target} leads to itself, so it never resolves");
+                self.warn(target, rrset.rtype, Some(rdata), message).is_void = true;
+            } else if self.target(&target) == TargetStatus::NoAddress && self.zone.get(target.as_wire()).is_none() {
                 let (owner, dot) = (node.name(), self.missing_dot(&target));
                 let message =
                     format!("{target}, the target of {} at {owner}, does not exist in this zone", rrset.rtype);

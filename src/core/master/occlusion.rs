@@ -15,7 +15,10 @@ pub(super) fn occluded_records(zone: &Zone, added: &[&Record]) -> impl Iterator<
     added.iter().filter(|_| zone.has_cuts()).filter_map(move |Record { owner, rtype, .. }| {
         let cut = hiding_name(zone, owner, *rtype)?;
         (!is_glue(zone, &cut, owner, *rtype, &servers) && seen.insert((owner, *rtype))).then(|| {
-            format!("the {rtype} record of {owner} is not served, because {cut} is delegated or has a DNAME; add it where {cut} is served, or, if it is glue, after its NS record")
+            format!(
+                "the {rtype} record of {owner} is not served, because {cut} is delegated or has a DNAME; add it where \
+                 {cut} is served, or, if it is glue, after its NS record"
+            )
         })
     })
 }

@@ -11,7 +11,7 @@ use crate::replica::{
     VersionHash, WholeSource, change_catalog_notes,
 };
 use crate::tables::ChangeRefused;
-use crate::zone::{Change, Name, Prerequisite, RecordType, Zone, catalog_name};
+use crate::zone::{Change, Name, Prerequisite, RecordKey, RecordType, Zone, catalog_name};
 
 /// A request to change something.
 #[derive(Clone, Debug)]
@@ -267,6 +267,8 @@ pub struct Detail {
     pub first_serial: Option<u64>,
     /// The changes, record by record.
     pub changes: Vec<Change>,
+    /// The records that a deployment removes although they were never declared, without having been told to prune.
+    pub displaced: Vec<RecordKey>,
     /// How far the edit had spread, if the client waited for members.
     pub spread: Option<Spread>,
     /// The live members that had not stored it by then.

@@ -1,7 +1,7 @@
 //! The policy zone and the rule that have blocked or rewritten an answer.
 //!
 //! The stored form is one text, so that equal matches share an entry of a block's dictionary: the zone, and after tabs the
-//! schedule, the scope and the subject of the rule. Entries from below cluster level 9 have only the zone.
+//! schedule, the scope and the subject of the rule. Entries of release 0.2.0 have only the zone.
 
 use std::fmt;
 use std::sync::Arc;

@@ -51,6 +51,15 @@ impl AnswerSource {
             _ => None,
         }
     }
+
+    /// The same source with only the zone of its rule.
+    pub fn without_rule(&self) -> AnswerSource {
+        match self.policy_match().map(|matched| PolicyMatch::from(matched.zone())) {
+            Some(zone) if matches!(self, AnswerSource::Blocked(_)) => AnswerSource::Blocked(zone),
+            Some(zone) => Modification::Rewrite(zone).source(),
+            None => self.clone(),
+        }
+    }
 }
 
 impl fmt::Display for AnswerSource {

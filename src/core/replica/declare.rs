@@ -40,6 +40,8 @@ pub struct Declared {
     pub batch: Option<Batch>,
     /// The changes to the zone, removals first unless a file was saved. Empty if the batch only marks records as declared.
     pub changes: Vec<Change>,
+    /// The removed records that were never declared, and that a declared CNAME or DNAME excludes, or the reverse.
+    pub displaced: Vec<RecordKey>,
 }
 
 impl Replica {
@@ -75,6 +77,7 @@ impl ZoneState {
             batch,
             needed: false,
             changes: Vec::new(),
+            displaced: Vec::new(),
             stated: 0,
         };
         // The file of a large blocklist does not have its packed rules.
@@ -124,6 +127,7 @@ struct DeclarationDraft<'a> {
     /// stay the same. Other notes are only written along with something else.
     needed: bool,
     changes: Vec<Change>,
+    displaced: Vec<RecordKey>,
     /// The number of statements with marks.
     stated: usize,
 }
@@ -152,8 +156,10 @@ impl DeclarationDraft<'_> {
         let mut missing: BTreeSet<&[u8]> = wanted.into_iter().flat_map(Rrset::rdatas).collect();
         let (none, key) = (RrsetState::default(), |rdata| RecordKey { owner: owner.clone(), rtype, rdata });
         let rrset = live.get(rtype).unwrap_or(&none);
-        let is_reset =
-            self.prune || live.lost().any(|(_, lost, _)| lost == rtype) || self.leaves_no_room(owner, rtype, declared);
+        let has_no_room = self.leaves_no_room(owner, rtype, declared);
+        let is_reset = self.prune || has_no_room || live.lost().any(|(_, lost, _)| lost == rtype);
+        // An edit that has replaced a declared record is reverted by every declaration.
+        let displaces = has_no_room && !self.prune && live.lost().next().is_none();
         let marks = live.marks().filter(|(_, marked, _)| *marked == rtype);
         let marked: BTreeSet<&[u8]> = marks.map(|(_, _, rdata)| rdata).collect();
         // Of records that differ only in letter case (RFC 4343), only one is served.
@@ -166,11 +172,9 @@ impl DeclarationDraft<'_> {
             let is_stamped = record.stamps.iter().any(|stamp| stamp.is_declared(self.state.genesis));
             let is_marked = marked.contains(rdata);
             // A maintenance is no replacement for a declared probe.
-            let is_maintenance = || {
-                rtype == RecordType::CHECK
-                    && matches!(CheckRecord::from_rdata(rdata), Some(CheckRecord::Maintenance(_)))
-            };
+            let is_maintenance = || rtype == RecordType::CHECK && CheckRecord::is_maintenance(rdata);
             let is_reset = is_reset && (self.prune || !is_maintenance());
+            let was_declared = is_stamped || is_marked || self.previous.is_some_and(|it| it.has(&key));
             if missing.remove(rdata) {
                 if !is_stamped {
                     // The record is declared from now on, and its stamp shows that.
@@ -179,12 +183,8 @@ impl DeclarationDraft<'_> {
                     self.batch.adds.push(key);
                     written = true;
                 }
-            } else if is_reset
-                || is_stamped
-                || is_marked
-                || is_respelled(rdata)
-                || self.previous.is_some_and(|it| it.has(&key))
-            {
+            } else if is_reset || was_declared || is_respelled(rdata) {
+                self.displaced.extend((displaces && !was_declared).then(|| key.clone()));
                 self.changes.push(Change::Remove(key.clone()));
                 self.batch.removes.push((key, record.dots()));
                 gone += 1;
@@ -236,19 +236,19 @@ impl DeclarationDraft<'_> {
     fn finish(mut self) -> Result<Declared, EditError> {
         let soa = self.content.soa();
         self.batch.soa = self.state.soa.difference(soa);
-        let mut changes = self.changes;
+        let (mut changes, displaced) = (self.changes, self.displaced);
         if self.batch.soa != Default::default() {
             changes.insert(0, Change::Soa(soa.clone()));
         }
         let serial = Some(soa.serial).filter(|serial| serial_gt(*serial, self.state.soa().serial));
         if changes.is_empty() && serial.is_none() && !self.needed {
-            return Ok(Declared { batch: None, changes });
+            return Ok(Declared { batch: None, changes, displaced });
         }
         let deployed = deployed_mark(&self.state.zone);
         if self.state.stamps(&deployed).is_empty() {
             self.batch.adds.push(deployed);
         }
-        Ok(Declared { batch: self.state.finish_batch(self.batch, serial)?, changes })
+        Ok(Declared { batch: self.state.finish_batch(self.batch, serial)?, changes, displaced })
     }
 }
 

@@ -94,17 +94,14 @@ impl TokenScope {
 
     /// Why the scope's names match nothing. A scope for all zones is compared with the existing ones.
     pub fn warning(&self, existing: &[&Name]) -> Option<String> {
-        if let TokenScope::Records(RecordsScope { zones, .. }) | TokenScope::Edit(zones) = self
-            && let Some(zone) = zones.iter().find(|zone| zone.is_wildcard())
-        {
+        let (TokenScope::Records(RecordsScope { zones, .. }) | TokenScope::Edit(zones)) = self else { return None };
+        if let Some(zone) = zones.iter().find(|zone| zone.is_wildcard()) {
             return Some(format!("{zone} matches no zone, because a scope has no wildcards for zones; list each one"));
         }
-        if let TokenScope::Records(RecordsScope { zones, .. }) | TokenScope::Edit(zones) = self
-            && let Some(warning) = zones.iter().find_map(mistaken_zone)
-        {
+        if let Some(warning) = zones.iter().find_map(mistaken_zone) {
             return Some(warning);
         }
-        let TokenScope::Records(RecordsScope { zones, limits }) = self else { return None };
+        let TokenScope::Records(RecordsScope { limits, .. }) = self else { return None };
         let known = BTreeSet::from_iter(existing.iter().map(|zone| zone.without_view()));
         if let Some(zone) = zones.iter().find(|zone| !known.is_empty() && !known.contains(&zone.without_view())) {
             let parent = known.iter().filter(|it| zone.is_at_or_below(it)).max_by_key(|it| it.as_wire().len());

@@ -66,6 +66,11 @@ impl CheckRecord {
         (record.to_string().as_bytes() == rdata).then_some(record)
     }
 
+    /// Whether this rdata is that of a maintenance.
+    pub fn is_maintenance(rdata: &[u8]) -> bool {
+        matches!(CheckRecord::from_rdata(rdata), Some(CheckRecord::Maintenance(_)))
+    }
+
     /// Its rdata.
     pub fn to_rdata(&self) -> Rdata {
         Rdata::new(self.to_string().into_bytes())

@@ -45,7 +45,7 @@ impl ChecksFeature {
         let types = [RecordType::A, RecordType::AAAA, RecordType::ALIAS, RecordType::CHECK];
         // A maintenance or its end must not wait for a confirmation about the probes.
         let is_maintenance =
-            |it: &Record| matches!(CheckRecord::from_rdata(it.rdata.as_wire()), Some(CheckRecord::Maintenance(_)));
+            |it: &Record| it.rtype == RecordType::CHECK && CheckRecord::is_maintenance(it.rdata.as_wire());
         let added = edit.added().into_iter().filter(|it| types.contains(&it.rtype) && !is_maintenance(it));
         let (zone, names) = (&*edit.zone, BTreeSet::from_iter(added.map(|record| record.owner)));
         let checks = self.reports_in(

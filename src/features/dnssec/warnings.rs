@@ -30,7 +30,7 @@ impl DnssecFeature {
     }
 }
 
-/// What clients lose if the cluster signs this zone.
+/// The losses for clients if the cluster signs this zone.
 pub(super) fn losses_by_signing(zones: &ClusterSnapshot, origin: &Name) -> Vec<String> {
     let has_digest = zones.get(origin).is_some_and(|zone| zone.apex().get(RecordType::ZONEMD).is_some());
     let digest =

@@ -139,6 +139,13 @@ pub struct DeclareOne {
     pub expect: Option<u32>,
 }
 
+impl DeclareOne {
+    /// The deployment of a text that an importer has generated.
+    pub(crate) fn generated(zone: Name, content: String) -> DeclareOne {
+        DeclareOne { zone, content, source: None, private: false, prune: false, may_shrink: true, expect: None }
+    }
+}
+
 /// Names for all clients, or for those of a group.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]

@@ -15,6 +15,8 @@ use crate::querylog::{FoundQueries, NodeFigures, QuerySearch, TrafficDetails};
 const SEARCH_TIME: Duration = Duration::from_secs(8);
 /// The cluster level from which all members answer [`DetailedStatistics`].
 pub(super) const DETAILS_LEVEL: u8 = 8;
+/// The cluster level from which members are sent the rules. The release before would take them for a part of the zone's name.
+const RULES_LEVEL: u8 = 9;
 
 /// Like [`crate::inquiry::SearchQueries`], with the answered addresses of each query.
 #[derive(Clone, Serialize, Deserialize)]
@@ -79,6 +81,9 @@ impl QueryLogFeature {
     /// The answer to [`SearchWithAddresses`].
     pub(super) async fn search_with_addresses(&self, search: QuerySearch) -> Option<(FoundQueries, Vec<Vec<u8>>)> {
         let mut found = self.search_queries(search).await.ok()?;
+        if self.cluster.status_handle.last_members().level < RULES_LEVEL {
+            found.queries.iter_mut().for_each(|query| query.source = query.source.without_rule());
+        }
         let addresses = found.queries.iter_mut().map(|query| std::mem::take(&mut query.addresses)).collect();
         Some((found, addresses))
     }

@@ -120,7 +120,9 @@ pub(crate) async fn change(State(shared): Ctx, caller: Caller, body: Bytes) -> R
     let request: ChangeSetting = read(&body)?;
     let wanted = || shared.edit(shared.draft(&request.key), &request);
     if request.dry_run {
-        let CheckedSetting { change, losses, warning, .. } = shared.check_setting(wanted()?, true, &caller).await?;
+        let CheckedSetting { change, entry, mut losses, warning } =
+            shared.check_setting(wanted()?, true, &caller).await?;
+        losses.extend(shared.commit_setting(entry, true, &caller).await?);
         let warnings = losses.into_iter().chain(warning.map(|it| it.text)).collect();
         let (used_by, others, late, down) = Default::default();
         return Ok(Json(ChangedSetting { change, used_by, others, late, down, warnings }));
@@ -208,17 +210,24 @@ impl SettingsFeature {
         let caller = &if accept_loss { caller.confirmed() } else { caller.clone() };
         let CheckedSetting { change, entry, warning, mut losses } =
             self.check_setting(wanted()?, false, caller).await?;
-        if let Some(entry) = entry {
-            let transaction = Transaction::new(vec![Part::from(entry)], source_of(caller));
-            losses.extend(
-                self.transactions.commit(caller, transaction, None).await?.into_zone(&catalog_name()).questions(),
-            );
-        }
+        losses.extend(self.commit_setting(entry, false, caller).await?);
         drop(guard);
         let spread = self.spread_of(change).await;
         let unvalidated = self.unvalidated_after(std::slice::from_ref(&spread.change)).await;
         let warnings = losses.into_iter().chain(warning.map(|it| it.text)).chain(unvalidated).collect();
         Ok(ChangedSetting { warnings, ..spread })
+    }
+
+    /// Stores the entry of a checked change, and returns the losses that other features find.
+    async fn commit_setting(
+        &self,
+        entry: Option<EntryChange>,
+        dry_run: bool,
+        caller: &Caller,
+    ) -> Result<Vec<String>, ApiError> {
+        let Some(entry) = entry else { return Ok(Vec::new()) };
+        let transaction = Transaction { dry_run, ..Transaction::new(vec![Part::from(entry)], source_of(caller)) };
+        Ok(self.transactions.commit(caller, transaction, None).await?.into_zone(&catalog_name()).questions())
     }
 
     /// Checks the changes of one setting in a change set, in their order. A loss must be accepted by each that removes something.
@@ -300,7 +309,7 @@ impl SettingsFeature {
             edit: ListEdit::between(seen, wanted),
             default: default.clone(),
         });
-        let warning = readable.or(of_clients).or(WarningCode::Pending.all(self.awaited_device(&change)).pop());
+        let warning = readable.or(of_clients).or(WarningCode::Pending.all(self.awaited(&change)).pop());
         Ok(CheckedSetting { change, entry, warning, losses })
     }
 

@@ -10,6 +10,7 @@ use crate::cluster_state::ClusterSnapshot;
 use crate::features::local::signed_device_domain;
 use crate::net::{network, unmapped};
 use crate::resolver::{ResolverSettings, silent_upstreams};
+use crate::secondary::SecondaryAddress;
 use crate::settings::{ClusterSetting, strings};
 
 /// The settings that the status checks. Other features report `devices.domain` and `queries.ignore-clients`.
@@ -42,13 +43,25 @@ impl SettingsFeature {
         is_useless.then(|| format!("none of the new upstreams responds ({})", silent.join("; ")))
     }
 
-    /// The warning about a name in `queries.ignore-clients` that no device has yet.
-    pub(super) fn awaited_device(&self, change: &ClusterSetting) -> Option<String> {
-        let (ClusterSetting { key, value, .. }, zones) = (change, self.served.0.load());
-        let is_unknown =
-            |text: &String| GroupMember::read(text).is_some_and(|it| zones.state().blocking().is_unknown_device(&it));
-        let name = strings(value.as_deref().filter(|_| key == "queries.ignore-clients")).find(is_unknown)?;
-        Some(format!("{name} in {key} has no effect yet: no device has that name; `grapevine device set` names one"))
+    /// The warning about a device or a TSIG key in a value that does not exist yet.
+    pub(super) fn awaited(&self, ClusterSetting { key, value, .. }: &ClusterSetting) -> Option<String> {
+        let (zones, mut elements) = (self.served.0.load(), strings(value.as_deref()));
+        let (blocking, decisions) = (zones.state().blocking(), zones.state().decisions());
+        let (element, why) = match key.as_str() {
+            "queries.ignore-clients" => (
+                elements.find(|text| GroupMember::read(text).is_some_and(|it| blocking.is_unknown_device(&it)))?,
+                "no device has that name; `grapevine device set` names one",
+            ),
+            "dns.also-notify" => {
+                let key_of = |text: &String| text.parse::<SecondaryAddress>().ok()?.key;
+                (
+                    elements.find(|text| key_of(text).is_some_and(|name| decisions.key(&name).is_none()))?,
+                    "there is no such TSIG key; `grapevine tsig add` adds one",
+                )
+            }
+            _ => return None,
+        };
+        Some(format!("{element} in {key} has no effect yet: {why}"))
     }
 }
 

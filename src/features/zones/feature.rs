@@ -63,7 +63,8 @@ impl Feature for ZonesFeature {
             CommandSpec::args("zone set", commands::privacy::run),
             CommandSpec::args("zone remove", commands::delete::run),
             CommandSpec::args("zone adopt", commands::adopt::run),
-            CommandSpec::args("zone approve", commands::decide::approve),
+            CommandSpec::args("zone approve", commands::decide::approve)
+                .about("Accepts a held file as it is; if the file is missing, deletes the zone after a confirmation"),
             CommandSpec::args("zone reject", commands::decide::reject)
                 .about("Discards a held file, and restores the served zone in it"),
             CommandSpec::args("zone check", commands::check::run),

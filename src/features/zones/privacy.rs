@@ -12,6 +12,7 @@ use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, parse_origin, read};
 use crate::cluster_state::{ClusterSnapshot, EntryChange, ZoneOperation};
 use crate::node::CommandError;
+use crate::observation::OwnName;
 use crate::transaction::{ALL_MEMBERS, Confirmation};
 use crate::zone::Name;
 
@@ -21,9 +22,6 @@ use crate::zone::Name;
 pub(crate) struct PrivacyRequest {
     /// Whether only the clients that a rule allows can query the zone.
     pub(crate) private: bool,
-    /// Whether the zone may be missing, so that it is private from its creation.
-    #[serde(default)]
-    pub(crate) in_advance: bool,
 }
 
 /// The clients of a zone.
@@ -46,14 +44,14 @@ pub(super) async fn set(
     Path(origin): Path<String>,
     body: Bytes,
 ) -> Result<(Confirmation, Json<PrivacyReport>), ApiError> {
-    let (origin, PrivacyRequest { private, in_advance }) = (parse_origin(&origin)?, read(&body)?);
+    let (origin, PrivacyRequest { private }) = (parse_origin(&origin)?, read(&body)?);
     if origin.has_view() {
         let message = format!("a zone is private or public in all its views; name the zone {}", origin.without_view());
         return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
     }
     let zones = ClusterSnapshot::clone(&shared.cluster.zones.load());
     let was_private = zones.state().private().contains(&origin);
-    if !was_private && !in_advance && zones.is_vacant(&origin) && zones.overlays_of(&origin).next().is_none() {
+    if !was_private && zones.is_vacant(&origin) && zones.overlays_of(&origin).next().is_none() {
         private.ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
         caller.confirm([format!("there is no zone {origin}; it would be private once it is created")])?;
     }
@@ -64,7 +62,9 @@ pub(super) async fn set(
             return Err(ApiError::new(StatusCode::CONFLICT, format!("{origin} cannot be private: {reason}")));
         }
     }
-    caller.confirm(broken_aliases(&zones, &origin).filter(|_| private && !was_private))?;
+    if private && !was_private {
+        caller.confirm(broken_aliases(&zones, &origin))?;
+    }
     let origins = (private || was_private).then(|| origin.clone());
     let change = EntryChange::Rows(ZonePrivacy::changes(origins, private, zones.state().tables()));
     let members = shared.transactions.commit_config(&caller, change, Some(ALL_MEMBERS)).await?;
@@ -72,14 +72,20 @@ pub(super) async fn set(
     Ok((members, Json(PrivacyReport { origin, private, rules })))
 }
 
-/// The warnings about public aliases that lose their addresses if their target's zone becomes private.
+/// The warnings about public aliases that lose their addresses if a zone on the way to them becomes private.
 fn broken_aliases(zones: &ClusterSnapshot, origin: &Name) -> impl Iterator<Item = String> {
     let is_public = |zone: Name| zone != *origin && !zones.state().private().contains(&zone);
     let others =
         zones.of_kinds(|_| true).filter(move |zone| zone.has_aliases() && is_public(zone.origin().without_view()));
-    let aliases = others.flat_map(|zone| zone.aliases());
-    let into_zone =
-        aliases.filter(move |it| zones.find(it.target.as_wire()).is_some_and(|zone| zone.origin() == origin));
+    let is_in_zone =
+        move |name: &Name| zones.find(name.without_view().as_wire()).is_some_and(|it| it.origin() == origin);
+    let into_zone = others.flat_map(move |zone| {
+        let view = zone.origin().view();
+        zone.aliases().filter(move |alias| {
+            let end = OwnName::follow(zones, view.as_ref(), &alias.target, |entry| !is_in_zone(&entry.name()));
+            end.and_then(|end| end.zone()).is_some_and(|zone| zone.origin().without_view() == *origin)
+        })
+    });
     into_zone.map(|alias| format!("the alias {} loses the addresses of {}", alias.owner, alias.target))
 }
 

@@ -11,7 +11,7 @@ use crate::node::Part;
 use crate::text::plural;
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
 use crate::zone::rdata::canonical;
-use crate::zone::{Change, Name, RecordType};
+use crate::zone::{Change, Name, RecordKey, RecordType};
 
 /// The most warnings about TTLs for one zone.
 const MAX_TTL_WARNINGS: usize = 10;
@@ -28,7 +28,11 @@ pub(super) fn of_records(effect: &Effect<'_>, edit: &ZoneEffect<'_>) -> Vec<Diag
     // A child zone of the cluster has hidden those records already.
     added.retain(|it| it.rtype == RecordType::NS && effect.before.get(&it.owner).is_none());
     let hidden = effect.before.get(origin).map_or_default(|before| hidden_by_delegations(before, zone, &added));
-    found.extend(WarningCode::Loss.about(origin, hidden));
+    let displaced = edit.displaced.first().map(|RecordKey { owner, rtype, .. }| {
+        let records = plural(edit.displaced.len(), "record");
+        format!("a CNAME or DNAME conflict removes {records} that no deployment has declared, such as {owner} {rtype}")
+    });
+    found.extend(WarningCode::Loss.about(origin, hidden.into_iter().chain(displaced)));
     let digests = zone.apex().get(RecordType::ZONEMD).filter(|_| !zone.is_signed());
     let serial = effect.before.get(origin).map(|before| before.soa().serial.to_be_bytes());
     let was_served = |rdata: &[u8]| serial.is_some_and(|serial| rdata.starts_with(&serial));

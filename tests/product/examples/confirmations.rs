@@ -28,6 +28,7 @@ fn a_record_that_is_never_served_is_stored_only_with_a_confirmation() {
         ("app CHECK tcp:80", "private addresses that are not probed"),
         ("www HIDE A", "no effect outside a view"),
         ("loop ALIAS loop", "leads to itself"),
+        ("self CNAME self", "leads to itself"),
         (&digest(), "ZONEMD record is not served"),
     ] {
         let line = format!("record add {ORIGIN} {record}");
@@ -127,6 +128,8 @@ fn secondary_zones_views_and_settings_have_the_same_questions() {
         ("zone set %Z private", "the alias shop.test."),
         ("settings set resolver.policies other.rpz", "stop applying"),
         ("settings reset checks.networks", "10.0.0.1 of app."),
+        ("access add key update %Z all CHECK", "CHECK never matches"),
+        ("token add web --scope records:%Z:all:CHECK", "CHECK never matches"),
         ("access add 192.0.2.1 update %Z self", "has no key"),
         ("token add web --scope edit:https://%Z/", "not a URL"),
     ] {
@@ -175,4 +178,41 @@ fn deployments_and_imports_ask_before_their_first_change() {
     node.run(&format!("apply {first}"));
     node.run(&format!("apply {} {child}", write("a.test.zone", head)));
     assert_eq!(node.lookup("pc.kid.a.test", "A"), ["192.0.2.7"]);
+}
+
+#[test]
+fn a_deployment_asks_before_it_replaces_records_that_were_never_declared() {
+    let cluster = Cluster::start(1);
+    let (node, file) = (&cluster.nodes[0], cluster.scene.path("a.test.zone"));
+    let apply = |records: &str| {
+        let head = "@ 60 SOA ns.example.net. h 1 2h 15m 2w 5m\n@ 60 NS ns.example.net.\n";
+        fs::write(&file, format!("{head}{records}\n")).expect("writable");
+        format!("apply {}", text(&file))
+    };
+    node.run(&apply("old 60 A 192.0.2.1\ndrift 60 A 192.0.2.1"));
+    node.run_all("record add a.test own A 192.0.2.2\nrecord remove a.test drift\nrecord add a.test drift CNAME own");
+    let declared = "old 60 CNAME x.example.net.\ndrift 60 A 192.0.2.1";
+    node.run(&apply(declared));
+    let line = apply(&format!("{declared}\nown 60 CNAME x.example.net."));
+    assert_refused(node, &line, "such as own.a.test. A");
+    node.run(&format!("{line} --yes"));
+    assert_eq!(node.lookup("own.a.test", "CNAME"), ["x.example.net."]);
+}
+
+#[test]
+fn indirect_losses_need_a_confirmation_and_appear_in_dry_runs() {
+    let Cluster { nodes, .. } = Cluster::start(1);
+    let node = &nodes[0];
+    node.run_all(&format!(
+        "record add {ORIGIN} app A 10.0.0.1 10.0.0.2\ncheck maintenance app.{ORIGIN} 10.0.0.1\nblock ads.example\n\
+         zone add shop.test --ns ns.example.net.\nrecord add shop.test via CNAME www.{ORIGIN}.\n\
+         record add shop.test @ ALIAS via"
+    ));
+    assert_refused(node, &format!("record remove {ORIGIN} app A 10.0.0.2"), "last working address");
+    node.run(&format!("record remove {ORIGIN} app A"));
+    assert_refused(node, &format!("zone set {ORIGIN} private"), "the alias shop.test.");
+    let request = json!({ "key": "resolver.policies", "value": ["other.rpz"], "dry_run": true }).to_string();
+    assert!(node.control("POST", "/v1/settings", &request).body.contains("stop applying"));
+    let pending = node.ctl(&["settings", "add", "dns.also-notify", "192.0.2.7#later"]);
+    assert!(pending.is_ok() && pending.said().contains("no such TSIG key"), "{}", pending.said());
 }

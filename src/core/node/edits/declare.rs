@@ -7,7 +7,7 @@ use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Declare, Detail, Ticket};
 use crate::replica::{ActorId, Declaration, Declared, EditOrigin, Staged, Stated};
 use crate::secondary::MirroredZone;
-use crate::zone::{Change, Name, RecordType, Zone, is_cut_short, records_lost};
+use crate::zone::{Change, Name, RecordKey, RecordType, Zone, is_cut_short, records_lost};
 
 impl Edits {
     /// Notes that a command creates its zone.
@@ -23,7 +23,7 @@ impl Edits {
             Err(error) => return self.done(state, ticket, Err(error)),
         };
         let stated = declare.wait.map(|_| state.stated_by(declare)).unwrap_or_default();
-        let detail = Some(detail(declared.changes));
+        let detail = Some(detail(declared.changes, declared.displaced));
         self.expect(ticket, Expected { wait: declare.wait, detail, stated, ..Expected::default() });
         let staged = declared.batch.map(|batch| state.replica.stage_declared(batch));
         self.store(state, vec![Waiter { ticket, zone, changed: staged.is_some() }], staged);
@@ -104,7 +104,7 @@ impl NodeState {
             (true, created())
         } else {
             let declared = self.declare(declare, ActorId([0; 16]), 0)?;
-            (declared.batch.is_some(), detail(declared.changes))
+            (declared.batch.is_some(), detail(declared.changes, declared.displaced))
         };
         Ok(detailed(self, zone, changed, detail))
     }
@@ -143,9 +143,9 @@ fn loss(served: &Zone, content: &Zone, changes: &[Change]) -> (usize, usize) {
 }
 
 /// The changes of a declaration as users see them: without the records of a name set.
-fn detail(mut changes: Vec<Change>) -> Detail {
+fn detail(mut changes: Vec<Change>, displaced: Vec<RecordKey>) -> Detail {
     changes.retain(|change| change.rtype() != Some(RecordType::NAME_SET));
-    Detail { changes, ..Detail::default() }
+    Detail { changes, displaced, ..Detail::default() }
 }
 
 fn created() -> Detail {

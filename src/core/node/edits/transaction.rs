@@ -335,18 +335,24 @@ impl Draft<'_> {
         let declared = self.state.declare(&declare, self.by.actor, self.by.wall_ms)?;
         let stated = self.state.stated_by(&declare);
         let staged = declared.batch.map(|batch| self.state.replica.stage_declared(batch));
-        self.take(zone, staged, Some(declared.changes), stated);
+        self.take(zone, staged, Some(declared.changes), stated).displaced = declared.displaced;
         Ok(())
     }
 
     /// Keeps a staged edit with its changes. Without them, they are those of its batch.
-    fn take(&mut self, zone: &Name, staged: Option<Staged>, changes: Option<Vec<Change>>, stated: Stated) {
+    fn take(
+        &mut self,
+        zone: &Name,
+        staged: Option<Staged>,
+        changes: Option<Vec<Change>>,
+        stated: Stated,
+    ) -> &mut Detail {
         let batch = staged.as_ref().and_then(|staged| staged.batches().into_iter().next());
         let changes = changes.or_else(|| Some(self.state.changes(batch.as_deref()?))).unwrap_or_default();
         let stated = Some(Arc::new(batch.iter().fold(stated, |stated, batch| stated.after(batch))));
         let (changed, detail) = (staged.is_some(), Detail { changes, stated, ..Detail::default() });
-        self.results.push(PartResult { zone: zone.clone(), changed, detail });
         self.staged.extend(staged);
+        &mut self.results.push_mut(PartResult { zone: zone.clone(), changed, detail }).detail
     }
 
     /// Adds a change of blocking to the draft.

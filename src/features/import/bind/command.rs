@@ -72,7 +72,7 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
         args.control.confirm.require(consequence, "Import the zones anyway?", "nothing was imported")?;
     }
     let client = args.control.client()?.in_one_change();
-    plan.execute(&if has_asked { client.with_consent(Consent::Given) } else { client })
+    plan.execute(&if has_asked { client.clone().with_consent(Consent::Given) } else { client.clone() }, &client)
 }
 
 impl ZoneImportArgs {

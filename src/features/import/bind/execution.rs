@@ -34,7 +34,8 @@ struct Execution<'c> {
 }
 
 impl Plan {
-    pub(super) fn execute(&self, client: &ControlClient) -> Result<Exit, CommandFailure> {
+    /// `client` creates the zones, keys and rules, whose questions the preview has asked. `asking` makes the other changes.
+    pub(super) fn execute(&self, client: &ControlClient, asking: &ControlClient) -> Result<Exit, CommandFailure> {
         let (imported, created, refused_zones, refused_keys) = Default::default();
         let mut run = Execution { client, imported, created, refused_zones, refused_keys, exit: Exit::Ok };
         views::create(client, &self.views)?;
@@ -59,12 +60,12 @@ impl Plan {
             let is_done = run.succeeds(result, &origin.to_string())?;
             if is_done { &mut run.imported } else { &mut run.refused_zones }.insert(origin.clone());
         }
-        run.sign(self)?;
+        run.sign(self, asking)?;
         run.add_rules(&self.rules)?;
         // A zone that was here already gets its rules first, so that its clients are never refused.
         for origin in self.private.0.keys() {
             if !run.refused_zones.contains(origin) {
-                run.succeeds(make_private(client, origin), &origin.to_string())?;
+                run.succeeds(make_private(asking, origin), &origin.to_string())?;
             }
         }
         print(&format!("{} imported\n", plural(run.imported.len(), "zone")))?;
@@ -104,12 +105,12 @@ impl Execution<'_> {
     }
 
     /// Signs zones with their keys. A new zone that cannot be signed is deleted again, because it would be bogus.
-    fn sign(&mut self, plan: &Plan) -> Result<(), CommandFailure> {
+    fn sign(&mut self, plan: &Plan, client: &ControlClient) -> Result<(), CommandFailure> {
         for (origin, keys) in &plan.signings {
             if self.refused_zones.contains(origin) {
                 continue;
             }
-            let result = ask(self.client.send(SIGN.with(&Some(keys.clone())).of(origin)));
+            let result = ask(client.send(SIGN.with(&Some(keys.clone())).of(origin)));
             result.iter().flat_map(|signed| &signed.record_warnings).for_each(warn);
             if !self.succeeds(result, &format!("the signing of {origin}"))? {
                 let new = Vec::from_iter(self.created.extract_if(|zone| zone.without_view() == *origin));

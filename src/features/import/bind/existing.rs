@@ -134,16 +134,7 @@ pub(super) fn hidden_names(control: &ControlArgs, plan: &Plan) -> Result<Vec<Str
     let new =
         plan.steps.iter().filter(|(origin, step)| step.is_import() && !origin.has_view() && !known.contains(origin));
     let placeholder = |(zone, _): &(Name, _)| {
-        let (zone, content) = (zone.clone(), text_of(&render(&new_policy_zone(zone), None)));
-        OneChange::Declare(DeclareOne {
-            zone,
-            content,
-            source: None,
-            private: false,
-            prune: false,
-            may_shrink: true,
-            expect: None,
-        })
+        OneChange::Declare(DeclareOne::generated(zone.clone(), text_of(&render(&new_policy_zone(zone), None))))
     };
     let mut found = Vec::new();
     for changes in Vec::from_iter(new.map(placeholder)).chunks(ZONES_AT_ONCE) {

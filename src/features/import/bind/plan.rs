@@ -9,7 +9,7 @@ use super::privacy::PrivateImports;
 use super::signing::KeySearch;
 use super::views::overlay_text;
 use super::zone_file::StoredZone;
-use crate::access::{AccessRule, TsigKey};
+use crate::access::{AccessRule, ClientAction, TsigKey};
 use crate::features::dnssec::SignZone;
 use crate::features::secondary::MirrorRequest;
 use crate::named_conf::{BindServer, BindZone, ZoneSource};
@@ -87,6 +87,16 @@ impl Plan {
             format!("likely mistakes in {files}, which BIND may read differently, such as {first}")
         }));
         plan.add_rules(server, transfer.is_some());
+        if plan
+            .rules
+            .iter()
+            .any(|it| it.action() != ClientAction::Query && it.zone().is_some_and(|it| plan.private.contains(it)))
+        {
+            plan.minor.push(
+                "allow-query: clients that may transfer or update a private zone can also query its SOA record"
+                    .to_owned(),
+            );
+        }
         plan
     }
 

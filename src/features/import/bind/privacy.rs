@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::preview::some;
 use crate::access::AccessRule;
 use crate::cli::{CommandFailure, ask};
-use crate::client::{ClientError, ControlClient};
+use crate::client::{ClientError, Consent, ControlClient};
 use crate::features::zones::{PrivacyRequest, SET_PRIVACY, ZONE};
 use crate::named_conf::QueryClients;
 use crate::zone::Name;
@@ -48,14 +48,15 @@ impl PrivateImports {
             return Ok(());
         }
         match ask(async { Ok::<_, ClientError>(client.send(ZONE.of(origin.without_view())).await) })? {
-            Err(ClientError::Refused { status: 404, .. }) => make_private(client, origin),
+            Err(ClientError::Refused { status: 404, .. }) => {
+                make_private(&client.clone().with_consent(Consent::Given), origin)
+            }
             found => Ok(found.map(drop)?),
         }
     }
 }
 
-/// Makes a zone private, whether or not it exists.
 pub(super) fn make_private(client: &ControlClient, origin: &Name) -> Result<(), CommandFailure> {
-    let request = PrivacyRequest { private: true, in_advance: true };
+    let request = PrivacyRequest { private: true };
     ask(client.send(SET_PRIVACY.with(&request).of(origin))).map(drop)
 }

@@ -58,7 +58,5 @@ fn exported_zone(path: &Path, bytes: &[u8], includes: &Includes) -> Option<Impor
     let mut include = |path: &str| if includes.reads_files() { include(path) } else { Err(String::new()) };
     let file = ZoneFile::parse(&path.to_string_lossy(), bytes, &zone, &mut include).ok()?;
     let content = text_of(&render(file.zone(), None));
-    let declare =
-        DeclareOne { zone, content, source: None, private: false, prune: false, may_shrink: true, expect: None };
-    Some(Imported { zones: vec![declare], ..Imported::default() })
+    Some(Imported { zones: vec![DeclareOne::generated(zone, content)], ..Imported::default() })
 }

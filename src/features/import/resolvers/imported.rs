@@ -212,16 +212,7 @@ impl Imported {
         }
         let Some(existing) = existing else {
             let content = text_of(&render(&new_policy_zone(&zone), None)) + &records.concat();
-            let declare = DeclareOne {
-                zone,
-                content,
-                source: None,
-                private: false,
-                prune: false,
-                may_shrink: true,
-                expect: None,
-            };
-            return Some(OneChange::Declare(declare));
+            return Some(OneChange::Declare(DeclareOne::generated(zone, content)));
         };
         // A deployment would write the other records again, and so override their concurrent removal.
         owners.retain(|owner| existing.get(owner.as_wire()).is_some_and(|entry| entry.rrsets().len() > 0));

@@ -20,19 +20,8 @@ pub(crate) struct ZoneDecideArgs {
     json: JsonArgs,
 }
 
-/// Accepts a held file as it is
-///
-/// If the file is missing, this deletes the zone on every node. On a terminal the command asks first; scripts confirm
-/// with --yes.
-#[derive(clap::Args, Debug)]
-pub(crate) struct ZoneApproveArgs {
-    #[command(flatten)]
-    decide: ZoneDecideArgs,
-}
-
-pub(crate) fn approve(args: &ZoneApproveArgs) -> Result<Exit, CommandFailure> {
-    let ZoneApproveArgs { decide } = args;
-    decide.show(&decide.control.ask(decide.request(Decision::Approve, decide.control.confirm.is_given()))?)
+pub(crate) fn approve(args: &ZoneDecideArgs) -> Result<Exit, CommandFailure> {
+    args.show(&args.control.ask(args.request(Decision::Approve, args.control.confirm.is_given()))?)
 }
 
 pub(crate) fn reject(args: &ZoneDecideArgs) -> Result<Exit, CommandFailure> {

@@ -26,7 +26,7 @@ pub(crate) fn run(args: &ZoneSetArgs) -> Result<Exit, CommandFailure> {
     if !private && args.control.confirm.asks() {
         args.control.confirm.ask(&format!("Let every client query {origin}?"), "nothing was changed")?;
     }
-    let request = PrivacyRequest { private, in_advance: false };
+    let request = PrivacyRequest { private };
     let (report, members) = ask(client.send_confirmed(SET_PRIVACY.with(&request).of(origin)))?;
     args.json.print(&report, || render(&report, &members.nodes()))?;
     if let Some(names) = members.missing() {
