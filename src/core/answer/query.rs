@@ -4,7 +4,7 @@ use domain::base::iana::OptRcode;
 
 use super::edns::Edns;
 use super::name_buf::HEADER_LEN;
-use crate::zone::{Class, RecordType, wire_name_len};
+use crate::zone::{Class, MAX_NAME, RecordType, wire_name_len};
 
 const FLAG_QR: u16 = 0x8000;
 const FLAG_RD: u16 = 0x0100;
@@ -86,8 +86,8 @@ pub(super) struct Query<'a> {
 /// The parts of a TSIG record (RFC 8945 §4.2) that are needed to refuse it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TsigRecord<'a> {
-    /// The key's name in wire form.
-    key: &'a [u8],
+    /// The query, and the position of the key's name in it. That name may be compressed (RFC 8945 §4.2).
+    key: (&'a [u8], usize),
     /// The algorithm's name in wire form.
     algorithm: &'a [u8],
 }
@@ -98,23 +98,38 @@ const BADKEY: u16 = 17;
 const FUDGE: u16 = 300;
 
 impl<'a> TsigRecord<'a> {
-    /// Reads a TSIG record; `None` if it is malformed. Its names are not compressed.
-    fn parse(record: &RawRecord<'a>) -> Option<TsigRecord<'a>> {
+    /// Reads a TSIG record of a message; `None` if it is malformed.
+    fn parse(message: &'a [u8], record: &RawRecord<'a>) -> Option<TsigRecord<'a>> {
         let algorithm = record.rdata.get(..wire_name_len(record.rdata).ok()?)?;
-        let key = record.owner.get(..wire_name_len(record.owner).ok()?)?;
-        Some(TsigRecord { key, algorithm })
+        let signature = TsigRecord { key: (message, message.len() - record.owner.len()), algorithm };
+        (signature.key_labels().last() == Some(&[0])).then_some(signature)
+    }
+
+    /// The labels of the key's name, each with its length. Those of a malformed name end before the root.
+    fn key_labels(&self) -> impl Iterator<Item = &'a [u8]> {
+        let (mut message, mut at, mut room) = (self.key.0, self.key.1, MAX_NAME);
+        std::iter::from_fn(move || {
+            while let [high @ 0xc0..=0xff, low, ..] = *message.get(at..)? {
+                // Each pointer shortens the message, so pointers cannot form a loop.
+                (message, at) = (&message[..at], usize::from(high & 0x3f) << 8 | usize::from(low));
+            }
+            let label = message.get(at..=at + usize::from(*message.get(at).filter(|length| **length < 64)?))?;
+            room = room.checked_sub(label.len())?;
+            at = if label == [0] { usize::MAX } else { at + label.len() };
+            Some(label)
+        })
     }
 
     /// The length of the record that [`TsigRecord::write_bad_key`] writes: names, the rest of the record's head, and
     /// the fixed fields.
     pub(super) fn bad_key_len(&self) -> usize {
-        self.key.len() + 10 + self.algorithm.len() + 16
+        self.key_labels().map(<[u8]>::len).sum::<usize>() + 10 + self.algorithm.len() + 16
     }
 
     /// Writes the unsigned TSIG record for an unknown key (RFC 8945 §5.2.1). It has the present time, because clients
     /// would otherwise report a wrong clock.
     pub(super) fn write_bad_key(&self, message: &mut Vec<u8>, id: u16, now_s: u64) {
-        message.extend_from_slice(self.key);
+        message.extend(self.key_labels().flatten());
         for word in [RecordType::TSIG.0, Class::ANY.0, 0, 0, self.algorithm.len() as u16 + 16] {
             message.extend_from_slice(&word.to_be_bytes());
         }
@@ -221,7 +236,7 @@ impl<'a> Query<'a> {
                 RecordType::OPT => self.edns = Some(Edns::parse(record.class, record.ttl, record.rdata)?),
                 // The signature is the last record (RFC 8945 §5.1).
                 RecordType::TSIG if index + 1 != counts[3] => return None,
-                RecordType::TSIG => self.signature = Some(TsigRecord::parse(&record)?),
+                RecordType::TSIG => self.signature = Some(TsigRecord::parse(reader.message, &record)?),
                 _ => {}
             }
         }

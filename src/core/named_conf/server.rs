@@ -38,6 +38,13 @@ pub enum Choice {
         .0.join(", ")
     )]
     Needed(Vec<String>),
+    /// Several views match all clients, or have the same name.
+    #[error(
+        "several of the views {} match all clients or have one name, so nodes cannot tell them apart; keep one of those, or \
+         import one view for all clients with --view NAME",
+        .0.join(", ")
+    )]
+    Unreachable(Vec<String>),
     /// A view selects its clients in a way that has no counterpart.
     #[error(
         "the view {view} has {what}, which cannot be converted; list its clients as networks, or import one view for all clients with --view NAME"

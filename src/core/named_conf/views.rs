@@ -42,7 +42,7 @@ pub fn read_all_views(statements: &[Statement]) -> Result<(BindServer, Vec<View>
     if BTreeSet::from_iter(views.iter().map(|view| &view.name)).len() < views.len()
         || for_all.filter(|view| view.clients.keys.is_empty()).count() > 1
     {
-        return Err(Choice::Needed(names));
+        return Err(Choice::Unreachable(names));
     }
     let first_for = |network: IpNet| views.iter().find(|view| view.clients.include(network));
     let base = first_for(IpNet::default());

@@ -134,3 +134,17 @@ fn a_signed_query_is_told_that_its_key_is_unknown() {
     assert!(matches!(answer(&zones([example()]), &query, &context, &mut response), Outcome::Respond));
     assert!(response.ends_with(&expected([1, 2, 3, 4, 5, 6])), "clients do not blame the clocks: {response:02x?}");
 }
+
+#[test]
+fn the_name_of_a_key_may_be_compressed_but_not_endless() {
+    let rdata = [&wire("hmac-sha256.")[..], &[0, 0, 0, 0, 0, 0, 1, 44, 0, 0, 0x12, 0x34, 0, 0, 0, 0]].concat();
+    let head = with(plain(), |bytes| bytes[11] = 1);
+    let signed = |key: &[u8]| {
+        raw(&[&head[..], key, &[0, 250, 0, 255, 0, 0, 0, 0, 0, rdata.len() as u8], &rdata].concat()).expect("an error")
+    };
+    let reply = signed(b"\x03key\xc0\x0c");
+    let expanded = [b"\x03key", &head[12..head.len() - 4]].concat();
+    assert!(reply.status() == "NOTAUTH" && reply.bytes[head.len()..].starts_with(&expanded), "{:02x?}", reply.bytes);
+    // The second byte of the name is a letter, and no length.
+    assert_eq!(signed(b"\x03key\xc0\x0d").status(), "FORMERR");
+}

@@ -54,8 +54,10 @@ impl ExistingCluster {
             );
         }
         if plan.has_public_zone() && self.networks("dns.allow-transfer").iter().any(is_localhost) {
-            plan.minor
-                .push("the setting dns.allow-transfer lets programs on the nodes transfer the public zones".to_owned());
+            plan.minor.push(
+                "the setting dns.allow-transfer lets programs on the nodes transfer the public zones, without views"
+                    .to_owned(),
+            );
         }
         plan.losses.extend(self.rate_limit(options));
         // A server that is only authoritative often has recursion just because that is the default.

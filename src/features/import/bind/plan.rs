@@ -87,16 +87,7 @@ impl Plan {
             format!("likely mistakes in {files}, which BIND may read differently, such as {first}")
         }));
         plan.add_rules(server, transfer.is_some());
-        if plan
-            .rules
-            .iter()
-            .any(|it| it.action() != ClientAction::Query && it.zone().is_some_and(|it| plan.private.contains(it)))
-        {
-            plan.minor.push(
-                "allow-query: clients that may transfer or update a private zone can also query its SOA record"
-                    .to_owned(),
-            );
-        }
+        plan.note_rights_of_rules();
         plan
     }
 
@@ -237,6 +228,22 @@ impl Plan {
             _ => {}
         }
         primaries
+    }
+
+    /// Rules permit a little more than the statements that they come from.
+    fn note_rights_of_rules(&mut self) {
+        let (queries, others): (Vec<_>, Vec<_>) = self.rules.iter().partition(|it| it.action() == ClientAction::Query);
+        let queries = HashSet::<_>::from_iter(queries.iter().map(|it| (it.zone(), it.network())));
+        let is_outsider = |rule: &&AccessRule| {
+            rule.zone().is_some_and(|zone| self.private.contains(zone))
+                && !queries.contains(&(rule.zone(), rule.network()))
+        };
+        let soa = "allow-query: clients that may transfer or update a private zone can also query its SOA record";
+        let names =
+            "check-names: updates can add host names that BIND refuses by default, such as those with an underscore";
+        let has_updates = others.iter().any(|it| it.action() == ClientAction::Update);
+        let found = [others.iter().any(is_outsider).then_some(soa), has_updates.then_some(names)];
+        self.minor.extend(found.into_iter().flatten().map(str::to_owned));
     }
 
     /// The zones of a view that is imported alone are for all clients.

@@ -33,8 +33,8 @@ impl PrivateImports {
         }
         let loss = |(part, zones): (&str, BTreeSet<String>)| {
             format!(
-                "no query rule can describe {part} (in {}), so these clients are refused until you allow them with `grapevine \
-                 access add CLIENT query ZONE`",
+                "no query rule can describe {part} (in {}), so the queries and updates of these clients are refused until you \
+                 allow them with `grapevine access add`",
                 some(&zones, "zone")
             )
         };
