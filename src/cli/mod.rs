@@ -7,7 +7,6 @@ mod changes;
 mod confirm;
 mod control;
 mod exit;
-pub(crate) mod former_names;
 pub(crate) mod held;
 mod outcome;
 mod output;
@@ -23,7 +22,6 @@ pub(crate) use confirm::ConfirmArgs;
 pub(crate) use control::{ControlArgs, JsonArgs, OutputArgs, ask};
 pub use exit::Exit;
 pub(crate) use exit::{CommandFailure, OrExit};
-pub(crate) use former_names::with_current_name;
 pub(crate) use held::save_is_held;
 pub(crate) use outcome::{
     exit_of, exit_of_set, outcome, print_edit, print_policy_change, print_set, render_changes, show_policy_change,

@@ -132,12 +132,12 @@ impl CommandSet {
 }
 
 /// Splits a path into its noun, which is empty at the top level, and its last word.
-pub(crate) fn split_path(path: &str) -> (&str, &str) {
+fn split_path(path: &str) -> (&str, &str) {
     path.rsplit_once(' ').unwrap_or(("", path))
 }
 
 /// Edits the subcommand at `path`, which must exist.
-pub(crate) fn edit_at(command: Command, path: &str, edit: impl FnOnce(Command) -> Command) -> Command {
+fn edit_at(command: Command, path: &str, edit: impl FnOnce(Command) -> Command) -> Command {
     if path.is_empty() {
         return edit(command);
     }

@@ -86,9 +86,9 @@ fn settle(origin: &Name, owner: &Name, rtype: RecordType, records: &[Record]) ->
     let data: Vec<String> = records.iter().map(|record| rdata_to_text(rtype, record.rdata.as_wire())).collect();
     let (zone, owner) = (zone_argument(origin, owner), owner.to_string());
     let Some(ttl) = records.first().map(|record| record.ttl) else {
-        return format!("grapevine record delete {zone} {}", shell_word(&format!("{owner} {rtype}")));
+        return format!("grapevine record remove {zone} {}", shell_word(&format!("{owner} {rtype}")));
     };
-    let head = format!("grapevine record replace {zone}");
+    let head = format!("grapevine record set {zone}");
     if data.len() > 1 && data.iter().all(|datum| !datum.contains(|c: char| c == '"' || c.is_whitespace())) {
         let data: Vec<String> = data.iter().map(|datum| shell_word(datum)).collect();
         return format!("{head} {} {ttl} {rtype} {}", shell_word(&owner), data.join(" "));

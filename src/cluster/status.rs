@@ -45,7 +45,7 @@ pub struct Status {
 impl Status {
     /// The number of problems and held files.
     pub(crate) fn problem_count(&self) -> usize {
-        self.overview.notices.len() + self.held.len() + self.held_elsewhere.len()
+        self.overview.problems.len() + self.held.len() + self.held_elsewhere.len()
     }
 }
 
@@ -171,8 +171,6 @@ pub struct Overview {
     /// Whether all nodes serve the same zones, and nothing needs attention.
     pub is_well: bool,
     /// Problems, without held files. The most urgent comes first.
-    pub notices: Vec<String>,
-    /// The same problems as data.
     #[serde(default)]
     pub problems: Vec<Notice>,
     /// The same with the critical ones first, and with one entry for all members whose upstreams fail.

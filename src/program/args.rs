@@ -5,12 +5,11 @@ use std::io::Write;
 use std::panic::{self, UnwindSafe};
 
 use clap::Command;
-use clap::error::ErrorKind;
 
 use super::help::grouped;
 use super::{manual, serve, version};
+use crate::cli::Exit;
 use crate::cli::spec::{CommandSet, CommandSpec, HelpGroup, require_verb};
-use crate::cli::{Exit, former_names};
 
 const ABOUT: &str = "A clustered DNS server without a primary: edit a zone on any node, and query any node";
 
@@ -40,17 +39,9 @@ pub fn parse_and_run(args: &[OsString]) -> Result<Exit, clap::Error> {
     if manual::complete(args)? {
         return Ok(Exit::Ok);
     }
-    let (program, typed) = args.split_at(args.len().min(1));
-    let args = [program, &former_names::translate(typed)].concat();
     let commands = commands().narrowed_to(args.get(1).and_then(|word| word.to_str()).unwrap_or_default());
     // The definitions are dropped here, because `serve` runs for a long time.
-    let matches = root(&commands).try_get_matches_from(&args).map_err(|error| match error.kind() {
-        // A mistyped former name gets its tip too.
-        ErrorKind::InvalidSubcommand => {
-            former_names::add_hidden_copies(command()).try_get_matches_from(&args).err().unwrap_or(error)
-        }
-        _ => error,
-    })?;
+    let matches = root(&commands).try_get_matches_from(args)?;
     let outcome = commands.run(&matches).map_err(|error| error.format(&mut command()))?;
     Ok(outcome.unwrap_or_else(|failure| failure.report()))
 }
@@ -102,7 +93,7 @@ mod tests {
         while let Some(command) = open.pop() {
             let name = command.get_name();
             assert!(!synonyms.contains(&name), "`{name}`: use list, show, add, set or remove");
-            assert_eq!(command.get_all_aliases().next(), None, "`{name}`: aliases belong in former_names.rs");
+            assert_eq!(command.get_all_aliases().next(), None, "`{name}`: a command has one name");
             open.extend(command.get_subcommands());
         }
     }

@@ -11,7 +11,6 @@ use clap_complete::env::{CompleteEnv, Shells};
 use tokio::time::timeout;
 
 use super::args::command;
-use crate::cli::former_names::add_hidden_copies;
 use crate::cli::{CommandFailure, ControlArgs, Exit, OrExit, ask};
 use crate::cluster::ZONES;
 
@@ -56,8 +55,7 @@ pub(super) fn manual(args: &ManualArgs) -> Result<Exit, CommandFailure> {
 
 /// Answers a shell that asks for completions. Returns whether one did.
 pub(super) fn complete(args: &[OsString]) -> Result<bool, clap::Error> {
-    let complete =
-        CompleteEnv::with_factory(|| offer_zones(add_hidden_copies(command()))).var(VARIABLE).bin("grapevine");
+    let complete = CompleteEnv::with_factory(|| offer_zones(command())).var(VARIABLE).bin("grapevine");
     complete.try_complete(args.to_vec(), std::env::current_dir().ok().as_deref())
 }
 

@@ -2,7 +2,6 @@
 
 mod bench;
 mod control;
-mod former_names;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -22,7 +21,8 @@ ns1 A 192.0.2.1
 #[test]
 fn wrong_usage_ends_with_2_and_help_with_0() {
     let bench = Bench::new();
-    for args in [&["frobnicate"][..], &["zone", "wait", "example.org"], &["zones", "a..b"], &["status", "--yaml"], &[]]
+    for args in
+        [&["frobnicate"][..], &["zone", "wait", "example.org"], &["zone", "list", "a..b"], &["status", "--yaml"], &[]]
     {
         let run = bench.run(args);
         assert_eq!((run.code, run.stdout.as_str()), (2, ""), "{args:?}");
@@ -36,9 +36,13 @@ fn wrong_usage_ends_with_2_and_help_with_0() {
 #[test]
 fn without_a_daemon_the_answer_is_what_to_do() {
     let bench = Bench::new();
-    for args in
-        [&["status"][..], &["members", "--json"], &["zones"], &["metrics"], &["zone", "delete", "a.org", "--yes"]]
-    {
+    for args in [
+        &["status"][..],
+        &["member", "list", "--json"],
+        &["zone", "list"],
+        &["metrics"],
+        &["zone", "remove", "a.org", "--yes"],
+    ] {
         let run = bench.run(args);
         assert_eq!((run.code, run.stdout.as_str()), (3, ""), "{args:?}");
         assert!(run.stderr.contains("data/grapevine.sock"), "{}", run.stderr);
@@ -52,16 +56,16 @@ fn the_control_socket_is_found_by_flag_directory_environment_and_configuration()
     let _daemon = bench.daemon(vec![zone("example.org.", 7, 2)]);
     fs::write(bench.path("node.toml"), "data = \"data\"\n").expect("writable");
     for args in [
-        &["zones"][..],
-        &["zones", "--control", "data/grapevine.sock"],
-        &["zones", "--control", "data"],
-        &["zones", "--config", "node.toml"],
+        &["zone", "list"][..],
+        &["zone", "list", "--control", "data/grapevine.sock"],
+        &["zone", "list", "--control", "data"],
+        &["zone", "list", "--config", "node.toml"],
     ] {
         let run = bench.run(args);
         assert_eq!(run.code, 0, "{args:?}: {}", run.stderr);
     }
     let command = || {
-        let mut command = bench.command(&["zones"]);
+        let mut command = bench.command(&["zone", "list"]);
         command.current_dir("/");
         command
     };
@@ -125,14 +129,14 @@ fn a_status_check_answers_with_its_exit_code() {
 fn members_and_zones_print_tables_and_json() {
     let bench = Bench::new();
     let _daemon = bench.daemon(vec![zone("example.org.", 7, 2)]);
-    let members = bench.run(&["members"]);
+    let members = bench.run(&["member", "list"]);
     assert_eq!(members.stdout.lines().count(), 3, "{}", members.stdout);
     assert!(members.stdout.contains("ago"), "{}", members.stdout);
-    let members: Value = serde_json::from_str(&bench.run(&["members", "--json"]).stdout).expect("JSON");
+    let members: Value = serde_json::from_str(&bench.run(&["member", "list", "--json"]).stdout).expect("JSON");
     assert_eq!(members[0]["this_node"], true);
-    let zones: Value = serde_json::from_str(&bench.run(&["zones", "--json"]).stdout).expect("JSON");
+    let zones: Value = serde_json::from_str(&bench.run(&["zone", "list", "--json"]).stdout).expect("JSON");
     assert_eq!((&zones[0]["origin"], &zones[0]["same_on"]), (&Value::from("example.org."), &Value::from(2)));
-    let one = bench.run(&["zones", "Example.ORG"]);
+    let one = bench.run(&["zone", "list", "Example.ORG"]);
     assert!(one.stdout.contains("1 A, 1 SOA"), "{}", one.stdout);
     let metrics = bench.run(&["metrics"]);
     assert!(metrics.stdout.contains("grapevine_zone_serial{zone=\"example.org.\"} 7\n"), "{}", metrics.stdout);
@@ -144,7 +148,9 @@ fn members_and_zones_print_tables_and_json() {
 fn a_refusal_ends_with_4_and_the_daemons_words() {
     let bench = Bench::new();
     let _daemon = bench.daemon(vec![zone("example.org.", 7, 2)]);
-    for args in [&["zones", "other.org"][..], &["zone", "approve", "example.org"], &["zone", "delete", "other.org"]] {
+    for args in
+        [&["zone", "list", "other.org"][..], &["zone", "approve", "example.org"], &["zone", "remove", "other.org"]]
+    {
         let run = bench.run(args);
         assert_eq!((run.code, run.stdout.as_str()), (4, ""), "{args:?}");
         assert!(run.stderr.contains(".org."), "{}", run.stderr);
@@ -168,7 +174,7 @@ fn deleting_and_deciding_reach_the_daemon() {
     assert!(run.stderr.contains(words), "{}", run.stderr);
     let run = bench.run(&["zone", "approve", "example.org", "--yes"]);
     assert_eq!((run.code, run.stdout.as_str()), (0, "example.org. on n1: approved\n"));
-    let run = bench.run(&["zone", "delete", "example.org", "--yes"]);
+    let run = bench.run(&["zone", "remove", "example.org", "--yes"]);
     assert_eq!(run.code, 0, "{}", run.stderr);
     assert!(run.stdout.contains("last serial 8"), "{}", run.stdout);
 }
@@ -274,16 +280,16 @@ fn an_included_file_is_found_beside_the_zone_file() {
 #[test]
 fn keygen_writes_a_private_file_and_never_over_another() {
     let bench = Bench::new();
-    let run = bench.run(&["keygen", "cluster.key"]);
+    let run = bench.run(&["key", "generate", "cluster.key"]);
     assert_eq!(run.code, 0, "{}", run.stderr);
     let mode = fs::metadata(bench.path("cluster.key")).expect("it exists").permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
     let before = fs::read(bench.path("cluster.key")).expect("readable");
-    let run = bench.run(&["keygen", "cluster.key"]);
+    let run = bench.run(&["key", "generate", "cluster.key"]);
     assert_eq!(run.code, 1);
     assert!(run.stderr.contains("exists already"), "{}", run.stderr);
     assert_eq!(fs::read(bench.path("cluster.key")).expect("readable"), before);
-    let (one, two) = (bench.run(&["keygen"]), bench.run(&["keygen"]));
+    let (one, two) = (bench.run(&["key", "generate"]), bench.run(&["key", "generate"]));
     assert_eq!((one.code, two.code), (0, 0));
     assert_ne!(one.stdout, two.stdout);
 }
@@ -291,15 +297,15 @@ fn keygen_writes_a_private_file_and_never_over_another() {
 #[test]
 fn config_prints_what_reads_back_as_the_same_and_lists_every_error() {
     let bench = Bench::new();
-    let first = bench.run(&["config", "--name", "ns1", "--dns", "127.0.0.1:5353", "--dns", "[::1]:5353"]);
+    let first = bench.run(&["local-config", "show", "--name", "ns1", "--dns", "127.0.0.1:5353", "--dns", "[::1]:5353"]);
     assert_eq!(first.code, 0, "{}", first.stderr);
     fs::write(bench.path("grapevine.toml"), &first.stdout).expect("writable");
     let json = |run: &bench::Run| serde_json::from_str::<Value>(&run.stdout).expect("JSON");
-    let second = json(&bench.run(&["config", "--json"]));
+    let second = json(&bench.run(&["local-config", "show", "--json"]));
     assert_eq!((&second["name"], &second["dns"]["listen"][1]), (&Value::from("ns1"), &Value::from("[::1]:5353")));
     fs::write(bench.path("grapevine.toml"), "name = 7\n\n[gossip]\nlisten = \"no where\"\n").expect("writable");
-    for command in ["config", "serve"] {
-        let run = bench.run(&[command, "--workers", "many"]);
+    for command in [&["local-config", "show"][..], &["serve"]] {
+        let run = bench.run(&[command, &["--workers", "many"]].concat());
         assert_eq!((run.code, run.stdout.as_str()), (2, ""));
         for place in ["--workers: ", "grapevine.toml:1:8: ", "grapevine.toml:4:10: "] {
             assert!(run.stderr.contains(place), "{place} is not in {}", run.stderr);
@@ -313,7 +319,7 @@ fn a_reader_that_has_gone_is_no_error() {
     let (reader, writer) = std::io::pipe().expect("a pipe");
     drop(reader);
     let run = Command::new(PROGRAM)
-        .args(["config"])
+        .args(["local-config", "show"])
         .current_dir(bench.path(""))
         .stdout(writer)
         .stderr(Stdio::piped())

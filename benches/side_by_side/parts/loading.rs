@@ -188,7 +188,7 @@ pub(crate) fn large_edits(options: &Options) -> io::Result<()> {
     );
     let row =
         |what: &str, took: Option<Spread>, pause: f64| vec![what.to_owned(), cell(took, 1), format!("{pause:.1}")];
-    let rows = [row("record replace", direct, pause_direct), row("save of the file", saved, pause_saved)];
+    let rows = [row("record set", direct, pause_direct), row("save of the file", saved, pause_saved)];
     report.table(&["edit", "answered after, ms", "longest pause, ms"], &rows);
     report.say(&format!("To read the file into fresh memory takes {read:.0} ms, the least of {SAVES} times."));
     if let Some(took) = direct {

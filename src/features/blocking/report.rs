@@ -32,9 +32,9 @@ use crate::zone::Name;
 pub struct BlockingReport {
     /// The active pauses, one per line, or a sentence that there are none.
     pub pauses: String,
-    /// The same pauses as data. Nodes of release 135870b omit it.
+    /// The same pauses as data.
     #[serde(default)]
-    pub active_pauses: Option<Vec<PauseReport>>,
+    pub active_pauses: Vec<PauseReport>,
     /// The groups of clients.
     pub groups: Vec<GroupReport>,
     /// The lists.
@@ -231,7 +231,7 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Result<Json<
     Ok(Json(BlockingReport {
         device_rules,
         pauses: pauses_message(blocking.active_pauses(now_s)),
-        active_pauses: Some(PauseReport::all(blocking, now_s)),
+        active_pauses: PauseReport::all(blocking, now_s),
         groups: groups.collect(),
         lists: lists.collect(),
         ignored: zones.state().ignored().into_iter().map(with_remedy).collect(),

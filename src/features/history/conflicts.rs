@@ -129,7 +129,7 @@ fn shadow_report(origin: &Name, shadowed: &Shadowed, edits: &EditIndex) -> Shado
 fn delete(origin: &Name, standing: &Standing) -> String {
     let record = &standing.record;
     let text = format!("{} {} {}", record.owner, record.rtype, rdata_to_text(record.rtype, record.rdata.as_wire()));
-    format!("grapevine record delete {} {}", zone_argument(origin, &record.owner), shell_word(&text))
+    format!("grapevine record remove {} {}", zone_argument(origin, &record.owner), shell_word(&text))
 }
 
 fn incarnation_report(origin: &Name, incarnation: &Incarnation, served: bool) -> IncarnationReport {
@@ -140,7 +140,7 @@ fn incarnation_report(origin: &Name, incarnation: &Incarnation, served: bool) ->
         serial: incarnation.zone.as_ref().map(|zone| zone.soa().serial),
         records: incarnation.zone.as_ref().map(|zone| zone.written_count()),
         show: format!("grapevine zone show {origin} --incarnation {id}"),
-        drop: (!served).then(|| format!("grapevine zone drop {origin} {id}")),
+        drop: (!served).then(|| format!("grapevine zone incarnation remove {origin} {id}")),
     }
 }
 

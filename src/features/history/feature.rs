@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::kept_edits::KeepEditsJob;
 use super::state::HistoryFeature;
 use super::{change_set, commands, conflicts, log, tables, undo};
-use crate::admin::Needs::{Admin, AnyEditor, Editor, PolicyReader, Reader, RecordEditor};
+use crate::admin::Needs::{AnyEditor, Editor, PolicyReader, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
@@ -18,7 +18,6 @@ use crate::inquiry::{FetchChange, FindEdits, FindSerial, OutlineChange};
 impl Feature for HistoryFeature {
     fn routes() -> Vec<ApiRoute> {
         vec![
-            on(undo::routes::RESTORE_ZONE, Editor, undo::routes::restore),
             on(log::ZONE_LOG, Reader, log::log).query::<log::LogQuery>(),
             on(log::DIFF, Reader, log::diff).query::<log::DiffQuery>(),
             on(log::SHOW, Reader, log::show).query::<log::ShowQuery>(),
@@ -30,8 +29,6 @@ impl Feature for HistoryFeature {
             on(tables::TABLE_ROWS, PolicyReader, tables::rows),
             on(change_set::COMMIT_SET, AnyEditor, change_set::change).takes_up_to(MAX_BODY).may_be_pending(),
             on(undo::routes::UNDO_CHANGE, AnyEditor, undo::routes::undo),
-            on(undo::routes::UNDO_SET, AnyEditor, undo::routes::undo_set).query::<undo::routes::UndoOptions>(),
-            on(undo::routes::UNDO_DECISION, Admin, undo::routes::undo_decision),
         ]
     }
 

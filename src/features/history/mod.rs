@@ -22,5 +22,5 @@ pub use log::ZONE_LOG;
 pub(crate) use reports::CHANGES;
 pub use reports::{ConflictsReport, DiffReport, Dropped, LogReport, RollbackReport, VersionReport, ZoneChange};
 pub(crate) use state::HistoryFeature;
-pub use undo::routes::{RestoredZone, UndoDecision, UndoRequest, UndoneChange};
+pub use undo::routes::{UndoRequest, UndoneChange};
 pub(crate) use undone::UndoneChanges;

@@ -59,8 +59,6 @@ pub(crate) struct LocalReport {
     pub(super) devices: Option<Vec<DeviceName>>,
     /// Whether the limit has shortened a list.
     pub(super) more: bool,
-    /// Always `null`: all members support local names.
-    pub(super) old_member: Option<String>,
     /// The local names that are not answered as written, each with the remedy.
     pub(super) warnings: Vec<String>,
 }
@@ -98,7 +96,6 @@ pub(super) async fn list(
             devices: caller.may(Needs::QueryReader, None).then(|| first(devices, limit, &mut more)),
             device_domain: assigned.map(|(domain, _)| domain),
             more,
-            old_member: None,
             warnings: shared.problems().into_iter().map(|it| it.text).collect(),
         })
     })

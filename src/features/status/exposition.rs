@@ -148,37 +148,6 @@ fn zone_gauges(zones: &[ZoneStatus], signed: &[SigningPlan]) -> impl Iterator<It
     of_zones.chain([expiry])
 }
 
-/// Counters that were exported under their plain names before the `_total` suffix. Queries and alerts may still use
-/// these names.
-const FORMER_NAMES: [&str; 26] = [
-    "ambiguous_serials",
-    "answers_panicked",
-    "batches_remote",
-    "edits_local",
-    "edits_refused",
-    "files_held",
-    "files_written",
-    "gossip_datagrams",
-    "gossip_malformed",
-    "gossip_replayed",
-    "gossip_streams",
-    "gossip_streams_unauthentic",
-    "gossip_unauthentic",
-    "queries_dropped",
-    "queries_quic",
-    "queries_tcp",
-    "queries_tls",
-    "queries_udp",
-    "responses_slipped",
-    "responses_truncated",
-    "responses_unsent",
-    "responses_withheld",
-    "tcp_limited",
-    "tls_refused",
-    "transfers",
-    "transfers_refused",
-];
-
 /// Counters that form one metric with a label: their name prefix, the metric, the label, and the help text.
 const GROUPS: [(&str, &str, &str, &str); 2] = [
     ("queries_", "queries_total", "transport", "DNS queries received, by transport."),
@@ -188,7 +157,7 @@ const GROUPS: [(&str, &str, &str, &str); 2] = [
 const UNGROUPED: &str = "queries_dropped";
 
 fn counters(page: &mut String, metrics: &Metrics) {
-    let (mut last_group, mut former) = (String::new(), String::new());
+    let mut last_group = String::new();
     for (name, help, value) in metrics.read() {
         let group = GROUPS.iter().find(|(begin, ..)| name != UNGROUPED && name.starts_with(begin));
         let (metric, help, sample) = match group {
@@ -202,14 +171,8 @@ fn counters(page: &mut String, metrics: &Metrics) {
             head(page, &metric, help, "counter");
         }
         let _ = writeln!(page, "grapevine_{sample} {value}");
-        if FORMER_NAMES.contains(&name) {
-            // The name of a counter has to end in `_total`, so this one has no type.
-            head(&mut former, name, &format!("Former name of grapevine_{sample}."), "untyped");
-            let _ = writeln!(former, "grapevine_{name} {value}");
-        }
         last_group = metric;
     }
-    page.push_str(&former);
 }
 
 /// The counts of `metrics.answers`. While that is off, there are none.

@@ -88,9 +88,8 @@ impl StatusFeature {
         (self.completed(whole, &Caller::default()), public.map(|it| self.completed(it, &Caller::public_reader())))
     }
 
-    /// Adds the texts and the ranking of the problems, and the pauses and the remarks that a caller may read.
+    /// Adds the ranking of the problems, and the pauses and the remarks that a caller may read.
     fn completed(&self, mut overview: Overview, caller: &Caller) -> Overview {
-        overview.notices = overview.problems.iter().map(|notice| notice.text.clone()).collect();
         overview.ranked = merge_resolution_failures(overview.problems.clone(), overview.health.len());
         overview.ranked.sort_by_key(|notice| (!notice.is_critical, matches!(notice.problem, Problem::Drained { .. })));
         let zones = self.cluster.zones.load();

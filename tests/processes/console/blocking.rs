@@ -95,7 +95,7 @@ fn allowing_a_name_for_a_device_does_not_put_it_into_a_group_of_the_same_name() 
     let node = &cluster.nodes[0];
     node.told(&["settings", "set", "queries.keep", "1d"]);
     node.told(&["group", "add", "kids", KID]);
-    node.told(&["device", "name", OTHER, "kids"]);
+    node.told(&["device", "set", OTHER, "kids"]);
     node.told(&["block", "ads.example"]);
     assert!(is_blocked(node, OTHER, "ads.example"));
     let browser = logged_in(node, "admin", &format!("queries?client={OTHER}"));

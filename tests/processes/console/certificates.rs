@@ -23,7 +23,7 @@ fn console(scene: &Scene, name: &str, hosts: &[&str], seed: Option<&Node>) -> (N
 
 fn export(node: &Node) -> PathBuf {
     let path = node.home.join("authority.pem");
-    std::fs::write(&path, node.told(&["person", "certificate"])).expect("it is ours");
+    std::fs::write(&path, node.told(&["ca", "show"])).expect("it is ours");
     path
 }
 
@@ -40,7 +40,7 @@ fn one_authority_covers_the_consoles_of_all_members_and_no_other_name() {
     let (second, at_second) = console(&scene, "ns2", &["console.example.net"], Some(&first));
     until("both members", || first.sees_alive(2));
     let authority = export(&first);
-    assert_eq!(second.told(&["person", "certificate"]), first.told(&["person", "certificate"]));
+    assert_eq!(second.told(&["ca", "show"]), first.told(&["ca", "show"]));
     for name in ["com", "dns.example.org", "localhost", "127.0.0.1"] {
         assert_eq!(open(&authority, name, at_first), "ok\n", "{name}");
     }

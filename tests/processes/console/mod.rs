@@ -41,7 +41,7 @@ const PASSWORD: &str = "correct horse";
 
 /// Lets somebody log in.
 fn add_person(node: &Node, name: &str, rights: &str) {
-    let mut adding = node.command(&["person", "add", name, "--rights", rights]);
+    let mut adding = node.command(&["user", "add", name, "--rights", rights]);
     let mut adding = adding.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it starts");
     writeln!(adding.stdin.take().expect("it is piped"), "{PASSWORD}").expect("it reads");
     assert!(adding.wait().expect("it ends").success());

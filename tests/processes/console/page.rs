@@ -78,7 +78,7 @@ fn every_page_is_accessible_and_fits_a_phone() {
         &cluster.nodes[0],
         &format!("device set 127.0.0.17 {long}\ngroup add kids {long}\nview add inside 10.0.0.0/8\ntsig add xfr"),
     );
-    until("the person on both", || cluster.nodes[1].told(&["person", "list"]).contains("ops"));
+    until("the person on both", || cluster.nodes[1].told(&["user", "list"]).contains("ops"));
     dig(cluster.nodes[1].dns, &["+rec", "-b", "127.0.0.17", "ads.example"]);
     let axe = std::fs::read_to_string(installed_packages("console").join("node_modules/axe-core/axe.min.js"))
         .expect("npm installed it");
@@ -137,7 +137,7 @@ fn two_people_who_change_one_record_both_see_it() {
     type_password(&browser, "ops");
     browser.press("Edit www A");
     browser.keys("192.0.2.81");
-    two.told(&["record", "replace", ORIGIN, "www", "A", "192.0.2.99"]);
+    two.told(&["record", "set", ORIGIN, "www", "A", "192.0.2.99"]);
     until("both versions", || browser.shows("Records", "192.0.2.99") && browser.shows("Records", "192.0.2.81"));
     browser.press("Use my value");
     until("the chosen one", || dig(two.dns, &["+short", "www.example.test"]).trim() == "192.0.2.81");

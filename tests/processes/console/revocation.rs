@@ -25,7 +25,7 @@ fn a_console_whose_token_or_session_was_revoked_asks_for_a_login() {
         browser.fill("Password", &format!("{}{ENTER}", token.trim()));
         browser.await_text("banner", "wall");
 
-        for revoke in [["token", "remove", "wall"], ["person", "remove", "ann"]] {
+        for revoke in [["token", "remove", "wall"], ["user", "remove", "ann"]] {
             browser.await_text("main", ORIGIN);
             node.told(&revoke);
             // This closes the event stream, whether or not the revocation has done so.

@@ -19,7 +19,7 @@ fn one_session_is_valid_on_all_nodes_until_the_password_changes() {
     let [one, two] = &cluster.nodes[..] else { panic!("two nodes were asked for") };
     add_person(one, "Ops", "admin");
     add_person(one, "home", "edit+queries");
-    until("both on the other node", || two.told(&["person", "list"]).contains("home"));
+    until("both on the other node", || two.told(&["user", "list"]).contains("home"));
     let [first, second] = [one, two].map(|node| page_of(node).trim_end_matches('/').to_owned());
     let jar = cluster.scene.path("cookies");
     let (status, head) = log_in(&first, "ops", PASSWORD, &["-c", text(&jar), "-i"]);
@@ -51,7 +51,7 @@ fn one_session_is_valid_on_all_nodes_until_the_password_changes() {
     assert_eq!(with_session("/v1/people/change", &["-d", new]).0, "200");
     until("the session to end", || who().is_null());
     assert_eq!(log_in(&second, "ops", "battery staple", &[]).0, "200");
-    one.told(&["person", "remove", "ops"]);
+    one.told(&["user", "remove", "ops"]);
     until("the person to be gone", || log_in(&second, "ops", "battery staple", &[]).0 == "401");
     assert!(one.told(&["access", "refused"]).contains("the password is wrong"));
 }
@@ -60,7 +60,7 @@ fn one_session_is_valid_on_all_nodes_until_the_password_changes() {
 fn wrong_passwords_slow_a_client_down_on_all_nodes_together() {
     let cluster = cluster_with_pages(2);
     add_person(&cluster.nodes[0], "ops", "admin");
-    until("the person on both", || cluster.nodes[1].told(&["person", "list"]).contains("ops"));
+    until("the person on both", || cluster.nodes[1].told(&["user", "list"]).contains("ops"));
     let pages: Vec<String> = cluster.nodes.iter().map(|node| page_of(node).trim_end_matches('/').to_owned()).collect();
     let statuses: Vec<String> = (0..12).map(|turn| log_in(&pages[turn % 2], "ops", "wrong horse", &[]).0).collect();
     assert_eq!(&statuses[..4], ["401"; 4], "everybody may err");
@@ -98,7 +98,7 @@ fn a_session_at_a_service_address_survives_the_death_of_its_node() {
     add_person(&nodes[0], "ops", "admin");
     nodes[0].told(&["service", "add", "10.98.0.53"]);
     let authority = scene.path("authority.pem");
-    std::fs::write(&authority, nodes[0].told(&["person", "certificate"])).expect("ours");
+    std::fs::write(&authority, nodes[0].told(&["ca", "show"])).expect("ours");
     let jar = scene.path("cookies");
     let client = |options: &[&str]| {
         let inside = ["netns", "exec", &net.spaces[2], "curl", "-s", "--max-time", "5", "-w", "\n%{http_code}"];

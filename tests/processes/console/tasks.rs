@@ -57,9 +57,9 @@ fn each_task_works_by_keyboard_and_by_finger_in_few_clicks() {
     let [one, two] = &cluster.nodes[..] else { panic!("two nodes were asked for") };
     add_person(one, "ops", "admin");
     one.told(&["settings", "set", "queries.keep", "7d"]);
-    one.told(&["device", "name", "127.0.0.17", "tablet"]);
+    one.told(&["device", "set", "127.0.0.17", "tablet"]);
     one.told(&["group", "add", "kids", "tablet"]);
-    until("the person on both", || two.told(&["person", "list"]).contains("ops"));
+    until("the person on both", || two.told(&["user", "list"]).contains("ops"));
     let answer = |name: &str| dig(two.dns, &["+short", name]).trim().to_owned();
     let blocked = |client: &str, name: &str| dig(two.dns, &["+rec", "-b", client, name]).contains("NXDOMAIN");
     let zone_file = cluster.scene.path("shop.example.zone");
@@ -152,7 +152,7 @@ fn each_task_works_by_keyboard_and_by_finger_in_few_clicks() {
             until("the zone", || answer("ns1.shop.example") == "192.0.2.1");
             browser.await_text("Records", "SOA");
         });
-        one.told(&["zone", "delete", "shop.example", "--yes"]);
+        one.told(&["zone", "remove", "shop.example", "--yes"]);
 
         let upstream = free_address().to_string();
         person.task("add an upstream", 2, || {

@@ -40,7 +40,7 @@ fn deployments_to_any_node_make_the_zone_say_what_is_declared() {
     cluster.await_answer(NEW, RecordType::A, &["192.0.2.7"]);
     cluster.await_answer("_acme-challenge.example.test.", RecordType::TXT, &["token"]);
 
-    two.told(&["record", "replace", ORIGIN, "www", "A", "192.0.2.99", "--wait", "all"]);
+    two.told(&["record", "set", ORIGIN, "www", "A", "192.0.2.99", "--wait", "all"]);
     assert_eq!(one.zone(ORIGIN).expect("the zone")["drift"], 1);
     let shown = apply(one, &with, &["--dry-run"]);
     assert!(shown.contains("- www.example.test. IN A 192.0.2.99\n") && shown.contains("dry run"), "{shown}");

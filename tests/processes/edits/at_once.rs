@@ -100,24 +100,24 @@ fn what_two_people_stated_stays_in_sight_until_somebody_decides() {
 
     net.plug(1, false);
     for (node, value) in [(&one, "192.0.2.1"), (&two, "192.0.2.2")] {
-        node.told(&["record", "replace", ORIGIN, "www", "A", value, "--wait", "local"]);
+        node.told(&["record", "set", ORIGIN, "www", "A", value, "--wait", "local"]);
     }
     net.plug(1, true);
     for node in [&one, &two] {
-        until("the conflict", || node.told(&["conflicts"]) != "no conflicts\n");
-        let shown = node.told(&["conflicts"]);
+        until("the conflict", || node.told(&["conflict", "list"]) != "no conflicts\n");
+        let shown = node.told(&["conflict", "list"]);
         assert!(shown.contains(&format!("{WWW} A has conflicting concurrent edits")), "{shown}");
         let keep = format!("grapevine record set {ORIGIN}. '{WWW} 300 A 192.0.2.2'");
         assert!(shown.contains(&keep) && shown.contains("served now:"), "{shown}");
         assert!(node.told(&["status"]).contains("`grapevine conflict list`"));
     }
-    two.told(&["record", "replace", ORIGIN, "www", "A", "192.0.2.2", "--wait", "all"]);
+    two.told(&["record", "set", ORIGIN, "www", "A", "192.0.2.2", "--wait", "all"]);
     until("both to have the zone", agree);
     for node in [&one, &two] {
         let shown = node.told(&["zone", "show", ORIGIN]);
         let addresses: Vec<&str> = shown.lines().filter(|line| line.starts_with("www ")).collect();
         assert!(matches!(addresses[..], [only] if only.ends_with(" 192.0.2.2")), "{shown}");
-        assert_eq!(node.told(&["conflicts"]), "no conflicts\n");
+        assert_eq!(node.told(&["conflict", "list"]), "no conflicts\n");
     }
 }
 
@@ -133,7 +133,7 @@ fn an_edit_by_somebody_who_has_seen_an_older_version_is_refused() {
     let refused = one.ctl(&["apply", text(&path), "--expect", &expect]);
     assert_eq!(refused.status.code(), Some(4), "{}", said(&refused));
     assert!(said(&refused).contains(&format!("has serial {}, and not {seen}", seen + 1)), "{}", said(&refused));
-    let refused = one.ctl(&["record", "replace", ORIGIN, "www", "A", "192.0.2.9", "--expect", &seen.to_string()]);
+    let refused = one.ctl(&["record", "set", ORIGIN, "www", "A", "192.0.2.9", "--expect", &seen.to_string()]);
     assert_eq!(refused.status.code(), Some(4), "{}", said(&refused));
     // Another node waits for the version that the client has seen.
     let expect = format!("{ORIGIN}={}", seen + 1);

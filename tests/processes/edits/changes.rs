@@ -5,7 +5,7 @@ use crate::support::harness::{Node, ORIGIN, Scene, ZONE, until};
 
 /// The lines of the list about changes that people made, without numbers and times.
 fn listed(node: &Node) -> Vec<String> {
-    let list = node.told(&["changes"]);
+    let list = node.told(&["change", "list"]);
     list.lines().map(|line| line.splitn(3, "  ").last().expect("three columns").to_owned()).collect()
 }
 

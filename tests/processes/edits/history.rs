@@ -122,21 +122,21 @@ fn of_two_clusters_joined_the_incarnation_that_lost_can_be_read_and_dropped() {
     });
     for node in [&one, &two] {
         let others = wait_for("the other incarnation to be here", || {
-            let zone = json(node, &["conflicts"])["zones"][0].clone();
+            let zone = json(node, &["conflict", "list"])["zones"][0].clone();
             if zone["others"][0]["records"].is_number() { Ok(zone["others"].clone()) } else { Err(zone) }
         });
         let id = word(&others[0]["incarnation"]);
         assert!(records(node, &["--incarnation", &id]).contains("192.0.2.80"), "{others}");
     }
     assert!(kinds(&one).contains(&"switched".to_owned()), "{:?}", kinds(&one));
-    let zone = &json(&one, &["conflicts"])["zones"][0];
+    let zone = &json(&one, &["conflict", "list"])["zones"][0];
     let served = word(&zone["served"]["incarnation"]);
-    let refused = one.ctl(&["zone", "drop", ORIGIN, &served]);
+    let refused = one.ctl(&["zone", "incarnation", "remove", ORIGIN, &served]);
     assert_eq!(refused.status.code(), Some(4), "{}", said(&refused));
     let id = word(&zone["others"][0]["incarnation"]);
-    one.told(&["zone", "drop", ORIGIN, &id[..8]]);
+    one.told(&["zone", "incarnation", "remove", ORIGIN, &id[..8]]);
     for node in [&one, &two] {
-        until("no conflict to be left", || node.told(&["conflicts"]) == "no conflicts\n");
+        until("no conflict to be left", || node.told(&["conflict", "list"]) == "no conflicts\n");
         assert_eq!(www(node), ["192.0.2.99"]);
     }
 }

@@ -100,7 +100,7 @@ fn http_cluster(count: usize) -> Cluster {
 fn a_search_returns_at_most_max_results_of_any_kind() {
     let cluster = http_cluster(1);
     let tool = Tool::new(&[&cluster.nodes[0]]);
-    cluster.nodes[0].told(&["zone", "create", ZONE_ID, "--ns", "ns.example."]);
+    cluster.nodes[0].told(&["zone", "add", ZONE_ID, "--ns", "ns.example."]);
     for kind in ["zone", "record", "all"] {
         let path = format!("/api/v1/servers/localhost/search-data?q=*&object_type={kind}&max=1");
         let (_, body) = curl(&tool.urls[0], &path, &["-H", &tool.key]);
@@ -239,7 +239,7 @@ fn the_plugin_of_netbox_manages_the_records_with_its_comment() {
     let known = ["a.t.example=192.0.2.5", "b.t.example=2001:db8::1"];
     assert_eq!(synchronise(&known), "to_delete:0 to_create:2");
     assert_eq!(synchronise(&known), "to_delete:0 to_create:0");
-    node.told(&["record", "replace", "t.example", "a", "A", "192.0.2.99"]);
+    node.told(&["record", "set", "t.example", "a", "A", "192.0.2.99"]);
     assert_eq!(synchronise(&known), "to_delete:1 to_create:1", "the record is still its own");
     assert_eq!(synchronise(&known[1..]), "to_delete:1 to_create:0");
     let address = |name: &str| dig(node.dns, &["+short", name]);
@@ -265,7 +265,7 @@ fn a_comment_stays_until_its_rrset_or_zone_is_deleted() {
     assert!(refused(comment(&"x".repeat(1001))), "it is too long");
     assert!(refused(json!([{"name": "new.t.example.", "type": "A", "changetype": "REPLACE",
         "comments": [{"content": "about nothing"}]}])));
-    cluster.nodes[0].told(&["record", "replace", "t.example", "www", "A", "192.0.2.81", "--wait", "all"]);
+    cluster.nodes[0].told(&["record", "set", "t.example", "www", "A", "192.0.2.81", "--wait", "all"]);
     cluster.nodes[1].kill();
     cluster.nodes[1].start();
     cluster.await_equal();
@@ -295,7 +295,7 @@ fn a_comment_stays_until_its_rrset_or_zone_is_deleted() {
     assert_eq!(of_mail(), json!([]));
 
     tool.patch(comment("third"));
-    cluster.nodes[0].told(&["zone", "delete", "t.example", "--yes"]);
+    cluster.nodes[0].told(&["zone", "remove", "t.example", "--yes"]);
     until("the end of the zone", || cluster.nodes.iter().all(|node| node.zone("t.example").is_none()));
     let zone = json!({"name": ZONE_ID, "kind": "Native", "rrsets": [resource("www.t.example.", "A", &["192.0.2.80"])]});
     tool.succeed("201", "POST", "", &zone);

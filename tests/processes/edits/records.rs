@@ -34,17 +34,17 @@ fn records_are_added_replaced_and_deleted_on_any_node() {
     let www = "www.example.test.";
     one.told(&["record", "add", ORIGIN, "www 300 IN A 192.0.2.7", "--wait", "all"]);
     assert_eq!(lookup(three.dns, www, RecordType::A), ["192.0.2.7", "192.0.2.80"]);
-    two.told(&["record", "replace", ORIGIN, "www", "A", "192.0.2.8", "192.0.2.9", "--wait", "all"]);
+    two.told(&["record", "set", ORIGIN, "www", "A", "192.0.2.8", "192.0.2.9", "--wait", "all"]);
     assert_eq!(lookup(one.dns, www, RecordType::A), ["192.0.2.8", "192.0.2.9"]);
-    three.told(&["record", "delete", ORIGIN, "www", "A", "192.0.2.8", "--wait", "quorum"]);
+    three.told(&["record", "remove", ORIGIN, "www", "A", "192.0.2.8", "--wait", "quorum"]);
     cluster.await_answer(www, RecordType::A, &["192.0.2.9"]);
     one.told(&["record", "add", ORIGIN, "www", "TXT", "v=spf1 -all", "--ttl", "5m"]);
     cluster.await_answer(www, RecordType::TXT, &["v=spf1 -all"]);
-    let shown = two.told(&["record", "delete", ORIGIN, "www", "--dry-run"]);
+    let shown = two.told(&["record", "remove", ORIGIN, "www", "--dry-run"]);
     assert!(shown.contains("- www.example.test. IN TXT \"v=spf1 -all\"") && shown.contains("dry run"), "{shown}");
-    two.told(&["record", "delete", ORIGIN, "www"]);
+    two.told(&["record", "remove", ORIGIN, "www"]);
     cluster.await_answer(www, RecordType::A, &[]);
-    let told = two.told(&["record", "delete", ORIGIN, "www"]);
+    let told = two.told(&["record", "remove", ORIGIN, "www"]);
     assert!(told.contains("no change needed"), "{told}");
     cluster.await_equal();
     cluster.await_files(ORIGIN);
@@ -60,7 +60,7 @@ fn records_are_added_replaced_and_deleted_on_any_node() {
         assert_eq!(refused.status.code(), Some(4), "{}", said(&refused));
         assert!(said(&refused).contains(part), "{}", said(&refused));
     }
-    let refused = one.ctl(&["record", "delete", ORIGIN, "@", "NS"]);
+    let refused = one.ctl(&["record", "remove", ORIGIN, "@", "NS"]);
     assert!(said(&refused).contains("its last NS"), "{}", said(&refused));
     let refused = one.ctl(&["record", "add", "nowhere.test", "www", "A", "192.0.2.1"]);
     assert!(said(&refused).contains("no zone nowhere.test."), "{}", said(&refused));

@@ -142,7 +142,7 @@ fn keys_sign_transfers_and_survive_a_change_of_the_clusters_key() {
     let path = first.key.clone().expect("the cluster has a key");
     let old = std::fs::read_to_string(&path).expect("it is ours");
     let new = path.with_extension("new");
-    run(PROGRAM, &["keygen", text(&new)]);
+    run(PROGRAM, &["key", "generate", text(&new)]);
     let new = std::fs::read_to_string(&new).expect("it was made");
     for keys in [format!("{old}{new}"), format!("{new}{old}")] {
         std::fs::write(&path, keys).expect("it is ours");

@@ -88,7 +88,7 @@ impl World {
 
     /// The number of nodes with failing upstreams, in the status of one.
     fn failing_upstreams(&self, site: usize) -> usize {
-        self.nodes[site].status()["overview"]["notices"].to_string().matches("does not answer").count()
+        self.nodes[site].status()["overview"]["problems"].to_string().matches("does not answer").count()
     }
 
     fn client(&self, site: usize) -> Client {
@@ -223,7 +223,7 @@ fn stale_restart(world: &mut World, site: usize) -> Noticed {
     let noticed = client.end();
     assert!(noticed.lost <= FEW, "{noticed:?}");
     world.drop_at(site, &[]);
-    world.nodes[other].told(&["zone", "delete", LARGE_ZONE, "--yes"]);
+    world.nodes[other].told(&["zone", "remove", LARGE_ZONE, "--yes"]);
     world.nodes[site].terminate();
     drop(disk);
     fs::remove_dir_all(&saved).and_then(|()| fs::remove_dir_all(&data)).expect("they are ours");

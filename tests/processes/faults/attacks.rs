@@ -418,7 +418,7 @@ fn a_zone_file_that_links_to_the_key_is_neither_copied_nor_overwritten() {
     until("the file to be held", || node.status()["held"].to_string().contains("never used as a source"));
     let rejected = said(&node.ctl(&["zone", "reject", ORIGIN]));
     assert!(rejected.contains("is not replaced"), "{rejected}");
-    node.told(&["zone", "delete", ORIGIN, "--yes"]);
+    node.told(&["zone", "remove", ORIGIN, "--yes"]);
     until("the link to be put aside", || !node.file(ORIGIN).is_symlink());
     assert_eq!(fs::read_to_string(scene.path("key")).expect("the key"), key);
     let files = fs::read_dir(&node.zones).expect("the directory").map(|file| file.expect("a file").path());

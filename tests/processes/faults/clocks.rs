@@ -55,8 +55,8 @@ fn edits_go_on_and_later_ones_win_however_a_clock_jumps() {
         for (turn, author) in [1, 0, 1, 2].into_iter().enumerate() {
             let address = format!("10.9.{step}.{turn}");
             let node = &cluster.nodes[author];
-            node.told(&["record", "replace", ORIGIN, "www", "A", &address, "--wait", "all"]);
-            node.told(&["record", "replace", ORIGIN, "alias", "CNAME", &format!("t{step}-{turn}"), "--wait", "all"]);
+            node.told(&["record", "set", ORIGIN, "www", "A", &address, "--wait", "all"]);
+            node.told(&["record", "set", ORIGIN, "alias", "CNAME", &format!("t{step}-{turn}"), "--wait", "all"]);
             for node in &cluster.nodes {
                 assert_eq!(lookup(node.dns, "www.example.test.", RecordType::A), [address.as_str()], "after {jump}");
                 let alias = lookup(node.dns, "alias.example.test.", RecordType::CNAME);

@@ -37,7 +37,7 @@ fn a_first_node_that_lost_its_data_does_not_bring_back_a_deleted_zone() {
     let mut cluster = pair();
     let [first, second] = &mut cluster.nodes[..] else { unreachable!() };
     first.terminate();
-    second.told(&["zone", "delete", ORIGIN, "--yes"]);
+    second.told(&["zone", "remove", ORIGIN, "--yes"]);
     second.terminate();
     fs::remove_dir_all(&first.data).expect("it is ours");
     first.start();
@@ -47,7 +47,7 @@ fn a_first_node_that_lost_its_data_does_not_bring_back_a_deleted_zone() {
     until("the first node to join", || first.status()["initialised"] == true);
     until("the old file to be put aside", || !first.file(ORIGIN).exists());
     assert!(!answers(first) && !answers(second));
-    assert!(said(&first.ctl(&["members", "new-cluster"])).contains("is in a cluster"));
+    assert!(said(&first.ctl(&["member", "new-cluster"])).contains("is in a cluster"));
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn nodes_that_all_lost_their_stores_start_a_cluster_only_on_command() {
     }
     cluster.nodes.iter_mut().for_each(Node::start);
     cluster.nodes.iter().for_each(assert_waits);
-    cluster.nodes[1].told(&["members", "new-cluster"]);
+    cluster.nodes[1].told(&["member", "new-cluster"]);
     cluster.await_equal();
     cluster.nodes[0].told(&["record", "add", ORIGIN, "new", "A", "192.0.2.9"]);
     cluster.await_answer("new.example.test.", RecordType::A, &["192.0.2.9"]);
@@ -84,7 +84,7 @@ fn the_query_log_outlasts_the_store_with_its_settings() {
     let node = &mut cluster.nodes[0];
     node.told(&["settings", "set", "queries.keep", "7d"]);
     node.told(&["settings", "set", "queries.disk", "true"]);
-    let is_logged = |node: &Node| said(&node.ctl(&["queries"])).contains("www.example.test");
+    let is_logged = |node: &Node| said(&node.ctl(&["query", "list"])).contains("www.example.test");
     until("the query to be logged", || answers(node) && is_logged(node));
     node.terminate();
     fs::remove_file(node.data.join("grapevine.redb")).expect("it is ours");

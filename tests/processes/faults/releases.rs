@@ -109,8 +109,8 @@ fn has(node: &Node, owner: &str) -> bool {
 
 /// Compares what a node prints with what the old program printed about the same data.
 fn assert_whole(release: &Release, node: &Node) {
-    let mut found = differences("zones", &json(node, &["zones"]), &release.said_json("1.zones"));
-    found.extend(differences("conflicts", &json(node, &["conflicts"]), &release.said_json("1.conflicts")));
+    let mut found = differences("zones", &json(node, &["zone", "list"]), &release.said_json("1.zones"));
+    found.extend(differences("conflicts", &json(node, &["conflict", "list"]), &release.said_json("1.conflicts")));
     for origin in release.origins() {
         assert_eq!(node.told(&["zone", "show", &origin]), release.said(&format!("1.show.{origin}")));
         let now = json(node, &["zone", "blame", &origin]);
@@ -225,14 +225,14 @@ fn edits_that_only_the_last_old_node_has_reach_the_others_when_it_is_upgraded() 
         second.start();
         until("two nodes to be upgraded", || first.sees_alive(2) && second.sees_alive(2));
         first.told(&["record", "add", "corp.example", "meanwhile A 192.0.2.201", "--wait", "all"]);
-        second.told(&["record", "replace", "corp.example", "www", "A", "192.0.2.202", "--wait", "all"]);
+        second.told(&["record", "set", "corp.example", "www", "A", "192.0.2.202", "--wait", "all"]);
 
         let mut last = release.node("node3").joining(&first);
         last.start();
         let nodes = [&first, &second, &last];
         wait_for("the nodes to be equal", || {
             let states = nodes.map(|node| {
-                let zones = json(node, &["zones"]);
+                let zones = json(node, &["zone", "list"]);
                 let state = |zone: &Value| ["origin", "serial", "version", "digest"].map(|name| zone[name].to_string());
                 list(&zones).iter().map(state).collect::<Vec<_>>()
             });

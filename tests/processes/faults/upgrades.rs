@@ -160,7 +160,7 @@ fn old_cluster(program: &str, upstream: SocketAddr) -> Cluster {
     }
     cluster.nodes[1].sed(ORIGIN, "s/192.0.2.80/192.0.2.81/");
     cluster.await_answer("www.example.test.", RecordType::A, &["192.0.2.81"]);
-    cluster.nodes[2].told(&["record", "delete", ORIGIN, "note", "TXT", "--note", "ticket 17", "--wait", "all"]);
+    cluster.nodes[2].told(&["record", "remove", ORIGIN, "note", "TXT", "--note", "ticket 17", "--wait", "all"]);
     cluster.nodes[1].sed(FAULTY, "$a oops IN A 192.0.2.300");
     fs::remove_file(cluster.nodes[2].file(MISSING)).expect("it is there");
     until("the files to be held", || held(&cluster.nodes[1]).len() + held(&cluster.nodes[2]).len() == 2);
@@ -250,7 +250,7 @@ fn change_each_kind(node: &Node, tag: u8, removed: Option<u8>) {
         format!("zone mirror m{tag}.test 127.0.0.1:9"),
         format!("settings add dns.rrl.exempt 10.{tag}.0.0/24"),
         format!("settings set dns.rrl.slip {tag}"),
-        format!("device name 00:00:5e:00:53:0{tag} d{tag}"),
+        format!("device set 00:00:5e:00:53:0{tag} d{tag}"),
         format!("group add g{tag} d{tag}"),
         format!("group add shared 10.{tag}.1.0/24"),
         format!("blocklist add l{tag} http://127.0.0.1:9/{tag} --group g{tag}"),
@@ -261,7 +261,7 @@ fn change_each_kind(node: &Node, tag: u8, removed: Option<u8>) {
             format!("blocklist remove l{tag}"),
             format!("group remove shared 10.{tag}.1.0/24"),
             format!("group remove g{tag}"),
-            format!("device forget d{tag}"),
+            format!("device remove d{tag}"),
             format!("token remove t{tag}"),
             format!("access remove k{tag} transfer all"),
             format!("tsig remove k{tag}"),
@@ -401,7 +401,7 @@ fn nodes_that_skip_a_release_form_two_clusters_whose_edits_are_merged_afterwards
     until("the old node's alias", || {
         lookup(cluster.nodes[1].dns, "app.example.test.", RecordType::A) == ["192.0.2.81"]
     });
-    assert!(!cluster.nodes[1].told(&["zones"]).contains("inside"), "it has received a view");
+    assert!(!cluster.nodes[1].told(&["zone", "list"]).contains("inside"), "it has received a view");
 
     upgrade(&mut cluster.nodes[1]);
     await_tags(&cluster.nodes, &[4, 5]);

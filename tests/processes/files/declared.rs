@@ -32,7 +32,7 @@ impl Fleet {
         }
         let fleet = Fleet { nodes, directories, scene };
         for node in &fleet.nodes {
-            let is_synced = || node.ctl(&["record", "delete", ORIGIN, "nothing", "--dry-run"]).status.success();
+            let is_synced = || node.ctl(&["record", "remove", ORIGIN, "nothing", "--dry-run"]).status.success();
             until("the node to take edits", || node.sees_alive(3) && is_synced());
         }
         fleet
@@ -253,7 +253,7 @@ fn no_hold_remains_when_a_zone_and_its_file_are_both_deleted() {
     files[1..].iter().for_each(|file| fs::remove_file(file).expect("it is ours"));
     fleet.await_held_on(&[]);
 
-    fleet.nodes[0].told(&["zone", "create", ORIGIN, "--ns", "ns.example.net"]);
+    fleet.nodes[0].told(&["zone", "add", ORIGIN, "--ns", "ns.example.net"]);
     fleet.nodes[1].terminate();
     fleet.nodes[1].start();
     until("the node to rejoin", || fleet.nodes[1].sees_alive(3));

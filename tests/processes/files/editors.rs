@@ -223,8 +223,8 @@ fn a_tree_of_included_files_is_edited_and_written_back_where_the_records_are() {
     assert!(output.status.success());
     cluster.await_answer("host9.example.test.", RecordType::A, &["10.4.0.90"]);
     // An edit from elsewhere is written to the file that contains the record.
-    there.told(&["record", "replace", ORIGIN, "host1", "A", "10.4.0.100"]);
-    there.told(&["record", "replace", ORIGIN, "host9", "A", "10.4.0.99"]);
+    there.told(&["record", "set", ORIGIN, "host1", "A", "10.4.0.100"]);
+    there.told(&["record", "set", ORIGIN, "host9", "A", "10.4.0.99"]);
     let read = |path: &str| {
         let text = fs::read_to_string(part(path)).unwrap_or_default();
         text.strip_prefix("; grapevine: ").and_then(|it| it.split_once('\n')).unwrap_or_default().1.to_owned()

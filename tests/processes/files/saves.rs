@@ -182,7 +182,7 @@ fn a_deployment_leaves_what_others_added_and_repairs_what_was_changed_by_hand() 
     }
     for round in 1..=3 {
         let wrong = format!("10.9.4.{round}");
-        one.told(&["record", "replace", ORIGIN, "www", "A", &wrong]);
+        one.told(&["record", "set", ORIGIN, "www", "A", &wrong]);
         cluster.await_answer("www.example.test.", RecordType::A, &[&wrong]);
         cluster.await_files(ORIGIN);
         two.save(ORIGIN, &format!("{ZONE}second A 10.9.3.2\n"));
@@ -202,7 +202,7 @@ fn a_save_that_a_crash_interrupts_is_taken_over_once() {
         cluster.nodes[0].save(ORIGIN, &format!("{file}{label} A 10.9.5.1\n"));
         until("the other node to serve the save", || answers(&cluster.nodes[1], &label) == ["10.9.5.1"]);
         cluster.nodes[0].kill();
-        cluster.nodes[1].told(&["record", "delete", ORIGIN, &label]);
+        cluster.nodes[1].told(&["record", "remove", ORIGIN, &label]);
         cluster.nodes[0].start();
         cluster.await_equal();
         cluster.await_files(ORIGIN);
@@ -271,7 +271,7 @@ fn two_saves_from_one_editor_session_mean_what_their_author_saw() {
     let saved = here.read_file(ORIGIN);
     // Others add a record, and delete one that this author has just added.
     there.told(&["record", "add", ORIGIN, "theirs", "A", "10.9.6.3"]);
-    there.told(&["record", "delete", ORIGIN, "ours"]);
+    there.told(&["record", "remove", ORIGIN, "ours"]);
     cluster.await_answer("theirs.example.test.", RecordType::A, &["10.9.6.3"]);
     cluster.await_answer("ours.example.test.", RecordType::A, &[]);
     barrier(here);

@@ -274,7 +274,7 @@ fn only_the_command_deletes_a_zone_and_then_it_is_gone_everywhere() {
     cluster.await_equal();
     cluster.await_answer("www.example.test.", RecordType::A, &["192.0.2.80"]);
 
-    cluster.nodes[2].told(&["zone", "delete", ORIGIN, "--yes"]);
+    cluster.nodes[2].told(&["zone", "remove", ORIGIN, "--yes"]);
     for node in &cluster.nodes {
         until("the zone to be gone", || {
             rcode(node.dns, "www.example.test.", RecordType::A) == Some(ResponseCode::Refused)
@@ -303,7 +303,7 @@ fn a_joining_node_answers_from_its_files_until_it_has_the_clusters() {
     let www = |node: &Node, origin: &str| lookup(node.dns, &format!("www.{origin}."), RecordType::A);
     until("its own file to be answered", || www(&newcomer, ORIGIN) == ["192.0.2.99"]);
     until("it to be shown as provisional", || newcomer.zone(ORIGIN).is_some_and(|zone| zone["provisional"] == true));
-    assert!(newcomer.told(&["zones"]).contains("provisional"));
+    assert!(newcomer.told(&["zone", "list"]).contains("provisional"));
     assert_eq!(newcomer.status()["initialised"], false);
     seed.save(ORIGIN, ZONE);
     seed.start();

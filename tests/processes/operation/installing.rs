@@ -90,7 +90,7 @@ fn three_machines_become_a_cluster_with_one_invitation() {
         assert!(joined.status.success() && said(&joined).contains("cluster office"), "{}", said(&joined));
         nodes.push(Service::start(&scene.path(&format!("machine{number}"))));
     }
-    nodes[2].told(&["zone", "create", "corp.example", "--ns", "ns1.example.net"]);
+    nodes[2].told(&["zone", "add", "corp.example", "--ns", "ns1.example.net"]);
     nodes[1].told(&["record", "add", "corp.example", "www", "A", "192.0.2.7", "--wait", "all"]);
     assert_eq!(dig("127.0.53.1:53".parse().expect("an address"), &["+short", "www.corp.example"]).trim(), "192.0.2.7");
     until("all to be well", || nodes[0].told(&["status"]) == "3 of 3 nodes serve the same zone\n");
@@ -156,7 +156,7 @@ fn a_service_manager_that_hangs_holds_up_no_node() {
     let manager = format!("NOTIFY_SOCKET={}", text(&socket));
     node.wrapper = ["env", &manager, "WATCHDOG_USEC=600000", PROGRAM].map(str::to_owned).to_vec();
     node.start();
-    node.told(&["zone", "create", "corp.example", "--ns", "ns1.example.net"]);
+    node.told(&["zone", "add", "corp.example", "--ns", "ns1.example.net"]);
     let answers = || dig(node.dns, &["+short", "corp.example", "NS"]).trim() == "ns1.example.net.";
     until("answers", answers);
     node.terminate();

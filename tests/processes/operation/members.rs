@@ -9,7 +9,7 @@ use crate::support::harness::*;
 use crate::support::network::{Net, ip};
 
 fn events(node: &Node, member: &str) -> Vec<Value> {
-    serde_json::from_str(&node.told(&["members", "events", member, "--json"])).expect("JSON")
+    serde_json::from_str(&node.told(&["member", "events", member, "--json"])).expect("JSON")
 }
 
 /// The status with single spaces in place of line breaks.

@@ -101,6 +101,6 @@ fn thousands_of_routes_to_one_upstream_leave_clients_their_files() {
     let mut node = scene.node("node").flag("--config", text(&config));
     node.wrapper = ["prlimit", "--nofile=4096:4096", "--", PROGRAM].map(str::to_owned).to_vec();
     node.start();
-    assert!(node.told(&["upstreams"]).contains("d4999.example."));
+    assert!(node.told(&["upstream", "list"]).contains("d4999.example."));
     assert!(!node.log().contains("open files"), "{}", node.log());
 }

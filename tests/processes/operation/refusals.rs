@@ -300,7 +300,7 @@ fn an_unknown_flag_and_an_unknown_command_are_wrong_usage() {
 #[test]
 fn commands_without_a_daemon_say_so() {
     let scene = Scene::new();
-    for command in [&["status"][..], &["zones"], &["zone", "delete", "example.test"], &["metrics"]] {
+    for command in [&["status"][..], &["zone", "list"], &["zone", "remove", "example.test"], &["metrics"]] {
         let node = scene.node("absent");
         let output = node.ctl(command);
         assert_eq!(output.status.code(), Some(3), "{output:?}");
@@ -355,7 +355,7 @@ fn an_edit_on_a_full_disk_is_refused_and_nothing_else_suffers() {
     for origin in &origins {
         // The space that the last refusal or edit has returned is filled again.
         fill(&ballast);
-        let output = node.ctl(&["zone", "delete", origin, "--yes"]);
+        let output = node.ctl(&["zone", "remove", origin, "--yes"]);
         if output.status.success() {
             deleted.push(origin);
             // The deletion is stored, and what follows from it is not.
@@ -379,7 +379,7 @@ fn an_edit_on_a_full_disk_is_refused_and_nothing_else_suffers() {
     }
     assert!(node.metric("edits_refused") >= 1);
     fs::remove_file(&ballast).expect("it is ours");
-    node.told(&["zone", "delete", origin, "--yes"]);
+    node.told(&["zone", "remove", origin, "--yes"]);
     wait_for("the zone to be gone", || match served(&node, origin) {
         gone if gone.is_empty() => Ok(()),
         still => Err(still),

@@ -82,7 +82,7 @@ fn a_logout_ends_that_session_on_every_node_and_no_other_session() {
     two.terminate();
     two.start();
     assert!(!is_accepted(&second, &laptop) && is_accepted(&second, &phone) && is_accepted(&second, &log_in(&second)));
-    assert!(!one.told(&["changes"]).contains("logged out"), "`undo` must not pick a logout");
+    assert!(!one.told(&["change", "list"]).contains("logged out"), "`undo` must not pick a logout");
 }
 
 #[test]
@@ -117,7 +117,7 @@ fn an_invitation_ends_with_its_token_and_a_stream_with_the_key_of_its_session() 
 
     add_user(&first, &kept);
     let events = begin(&second, "GET /v1/events", &log_in(&second));
-    one.told(&["keys", "rotate"]);
+    one.told(&["key", "rotate"]);
     rest(events);
 }
 
@@ -146,7 +146,7 @@ fn fill(node: &Node) {
     let mut zones = 0..;
     until("the disk to be full", || {
         let zone = format!("filler{}.test", zones.next().unwrap_or_default());
-        said(&node.ctl(&["zone", "create", &zone, "--ns", "ns.example."])).contains("No space left")
+        said(&node.ctl(&["zone", "add", &zone, "--ns", "ns.example."])).contains("No space left")
     });
 }
 
@@ -191,9 +191,9 @@ fn a_node_with_a_full_disk_refuses_revoked_credentials_at_once() {
     let late = token(&one, "late", &first);
     until("the node to know that it is behind", || two.ctl(&["token", "remove", "late"]).status.success());
     assert!(!is_accepted(&first, &late), "the node had never stored this token");
-    two.told(&["person", "rights", "ann", "records"]);
+    two.told(&["user", "set", "scope", "ann", "records"]);
     assert!(!is_accepted(&first, &other_session) && !is_accepted(&second, &other_session));
-    two.told(&["person", "rights", "ann", "read"]);
+    two.told(&["user", "set", "scope", "ann", "read"]);
     assert!(is_accepted(&first, &other_session), "the node has not stored the entry that it changes");
 
     // An undo is no revoked credential, once it can be stored.

@@ -72,7 +72,7 @@ fn a_token_for_records_changes_what_it_covers_and_nothing_else() {
     let own = ["records", "text", "declare", "undo", "rollback"];
     let is_own = |path: &str| own.iter().any(|own| path.ends_with(own) && path.contains("zones"));
     // These check each of their changes.
-    let is_set = |path: &str| ["/v1/changes", "/v1/undo"].contains(&path) || path.starts_with("/v1/sets/");
+    let is_set = |path: &str| ["/v1/changes", "/v1/undo"].contains(&path);
     // Logging in and out concerns only the client itself.
     let is_session = |path: &str| path.starts_with("/v1/session");
     let others: Vec<&String> = changing.filter(|path| !is_own(path) && !is_set(path) && !is_session(path)).collect();
@@ -104,9 +104,9 @@ fn a_token_for_records_changes_what_it_covers_and_nothing_else() {
     }
     assert!(!dig(node.dns, &["+short", "together.example.test"]).contains("192.0.2.1"), "all or nothing");
     let made: Value = serde_json::from_str(&together(&[record]).1).expect("JSON");
-    let undo = format!("/v1/sets/{}/undo", made["set"].as_str().expect("an id"));
+    let undo = json!({ "set": made["set"] });
     assert_eq!(
-        (web.send("POST", &undo, &Value::Null).0, records.send("POST", &undo, &Value::Null).0),
+        (web.send("POST", "/v1/undo", &undo).0, records.send("POST", "/v1/undo", &undo).0),
         ("403".into(), "200".into())
     );
 
@@ -132,7 +132,7 @@ fn a_token_for_records_changes_what_it_covers_and_nothing_else() {
     // An undo and a rollback are changes like others.
     let serial = |node: &Node| node.zone(ORIGIN).expect("it is there")["serial"].as_u64().expect("a number");
     let before = serial(&node);
-    node.told(&["record", "replace", ORIGIN, "mail", "A", "192.0.2.26"]);
+    node.told(&["record", "set", ORIGIN, "mail", "A", "192.0.2.26"]);
     let undo = format!("/v1/zones/{ORIGIN}/undo?serial={}", serial(&node));
     let rollback = format!("/v1/zones/{ORIGIN}/rollback?serial={before}");
     for path in [&undo, &format!("{undo}&dry_run"), &rollback, &format!("{rollback}&dry_run")] {
@@ -209,7 +209,7 @@ fn a_restored_backup_approves_no_file_and_the_zone_of_a_former_list_stays_privat
     node.told(&["block", "tracker.example"]);
     node.told(&["record", "add", "rpz", &format!("ads.rpz-list TXT file://one{}", text(&scene.path("ads")))]);
     until("the list to be read", || said_of(&node, &["zone", "show", "ads.list"]).contains("ads.example"));
-    node.told(&["record", "delete", "rpz", "ads.rpz-list TXT"]);
+    node.told(&["record", "remove", "rpz", "ads.rpz-list TXT"]);
     assert!(dig(node.dns, &["ads.example.ads.list", "CNAME"]).contains("REFUSED"));
     assert_eq!(curl(&at, "/v1/zones/ads.list/show", &[]).0, "401");
 
@@ -266,7 +266,7 @@ fn an_editor_of_blocking_neither_hides_nor_deletes_a_zone_with_the_name_of_a_gro
     node.told(&["access", "add", "127.0.0.0/8", "update", "rpz"]);
     assert!(!add_by_update(&scene, &node, "mail.rpz-list.rpz 60 TXT https://lists.example/hosts"));
     assert_eq!(editor.send("POST", "/v1/groups", &json!({"name": "later", "clients": ["192.0.2.9"]})).0, "200");
-    node.told(&["zone", "create", "later.group", "--ns", "ns.example."]);
+    node.told(&["zone", "add", "later.group", "--ns", "ns.example."]);
     assert_eq!(editor.send("POST", "/v1/groups/remove", &json!("later")).0, "403");
     for zone in zones {
         assert_eq!(dig(node.dns, &["+short", &format!("www.{zone}")]).trim(), "192.0.2.80");
@@ -302,14 +302,12 @@ fn any_node_says_who_made_and_used_a_right_on_which_node_and_who_was_refused() {
     until("the rule on the other node", || update("a.dyn", secret));
     assert!(!update("www", secret) && !update("a.dyn", "b3RoZXItdHNpZy0xMjM0NQ=="));
 
-    let list = |node: &Node, kind: &str| -> Value {
-        let listed = node.told(&[kind, "list", "--json", "--long"]);
-        serde_json::from_str(&listed).expect("JSON")
-    };
     let check = |node: &Node| {
         let tokens: Value = serde_json::from_str(&node.told(&["token", "list", "--json"])).expect("JSON");
-        let (keys, rules) = (list(node, "tsig"), list(node, "access"));
-        for entry in [&tokens[0], &keys["credentials"][0], &rules["credentials"][0]] {
+        let all: Value = serde_json::from_str(&node.get("/v1/credentials")).expect("JSON");
+        let used = all["credentials"].as_array().expect("a list").iter().filter(|it| it["kind"] != "token");
+        assert_eq!(used.clone().count(), 2, "{all}");
+        for entry in used.chain([&tokens[0]]) {
             assert_eq!((word(&entry["made"]["node"]), word(&entry["last_use"]["node"])), ("one".into(), "two".into()));
             assert_eq!(word(&entry["last_use"]["client"]), "127.0.0.1", "{entry}");
         }

@@ -38,7 +38,7 @@ fn one_command_gives_all_nodes_a_new_key() {
     assert!(nodes[1].ctl(&["tsig", "add", "deploy."]).status.success());
     let secret = said(&nodes[1].ctl(&["tsig", "show", "deploy."]));
 
-    let rotated = nodes[2].ctl(&["keys", "rotate"]);
+    let rotated = nodes[2].ctl(&["key", "rotate"]);
     let advice =
         "earlier backups need the old key; take a new one with `grapevine backup FILE`, and keep a copy of the new key";
     assert_eq!(
@@ -61,7 +61,7 @@ fn one_command_gives_all_nodes_a_new_key() {
     let mut stranger = scene.node("stranger").joining(&nodes[0]);
     stranger.start();
     until("the stranger to have knocked", || nodes[0].metric("gossip_unauthentic") >= 3);
-    assert!(!said(&nodes[0].ctl(&["members"])).contains("stranger"));
+    assert!(!said(&nodes[0].ctl(&["member", "list"])).contains("stranger"));
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn two_exchanges_at_once_do_not_divide_the_cluster() {
     let nodes = cluster(&scene);
     until("all nodes to know each other", || nodes.iter().all(|node| node.sees_alive(3)));
     let results: Vec<_> = std::thread::scope(|scope| {
-        let rotate = |node: usize| nodes[node].ctl(&["keys", "rotate"]);
+        let rotate = |node: usize| nodes[node].ctl(&["key", "rotate"]);
         let running: Vec<_> = [0, 0, 1, 2].map(|node| scope.spawn(move || rotate(node))).into_iter().collect();
         running.into_iter().map(|rotation| rotation.join().expect("the command ends")).collect()
     });

@@ -85,9 +85,9 @@ fn a_change_that_would_leave_clients_without_answers_is_not_made_by_accident() {
     let kept = format!("  ns1 uses [\"{upstream}\"]: none of these upstreams answers; it is tried again\n");
     assert!(tried.contains("used by 0 of 1 nodes") && tried.contains(&kept), "{tried}");
     assert!(resolves(node.dns));
-    assert!(node.status()["overview"]["notices"].to_string().contains("none of these upstreams answers"));
+    assert!(node.status()["overview"]["problems"].to_string().contains("none of these upstreams answers"));
 
-    let refused = node.ctl(&["settings", "unset", "resolver.upstreams"]);
+    let refused = node.ctl(&["settings", "reset", "resolver.upstreams"]);
     assert_eq!(refused.status.code(), Some(2));
     assert!(said_on(&refused).contains("get no answers any more; confirm it with --yes"), "{refused:?}");
     let undone = node.told(&["settings", "undo"]);
@@ -109,7 +109,7 @@ fn a_change_that_would_leave_clients_without_answers_is_not_made_by_accident() {
 
     let backup = node.home.join("backup");
     node.told(&["backup", text(&backup)]);
-    node.told(&["settings", "unset", "resolver.upstreams", "--yes"]);
+    node.told(&["settings", "reset", "resolver.upstreams", "--yes"]);
     assert!(!resolves(node.dns));
     let mut restored = scene.node("restored");
     let told = run(PROGRAM, &["restore", text(&backup), "--data", text(&restored.data)]);

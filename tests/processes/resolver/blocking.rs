@@ -93,7 +93,7 @@ fn programs_block_names_and_keep_lists_groups_and_pauses() {
     assert_eq!((&report["lists"][0]["name"], &report["groups"][0]["names"]), (&json!("own"), &json!(1)));
     assert_eq!(api.change("/v1/blocklists/remove", &json!("own")), ok("list own removed"));
     assert_eq!(api.change("/v1/groups/remove", &json!("kids")), ok("group kids removed"));
-    until("the zone of the group to go", || !one.told(&["zones"]).contains("kids.group"));
+    until("the zone of the group to go", || !one.told(&["zone", "list"]).contains("kids.group"));
 
     // What is wrong changes nothing, and says why.
     for (path, body, status, part) in [

@@ -49,7 +49,7 @@ fn a_device_keeps_its_group_and_its_name_with_new_addresses_at_another_node() {
     let tablet = address(TABLET, 0).ip().to_string();
 
     until("an answer for the tablet", || ask(&net, TABLET, &first, "www.corp.example").contains("status: NOERROR"));
-    let named = nodes[0].told(&["device", "name", &tablet, "kitchen-tablet"]);
+    let named = nodes[0].told(&["device", "set", &tablet, "kitchen-tablet"]);
     let expected = format!("{} is kitchen-tablet on all nodes\n", hardware(&net, TABLET));
     assert_eq!(named, expected, "it is known by more than its address");
     nodes[1].told(&["group", "add", "kids", "Kitchen-Tablet"]);

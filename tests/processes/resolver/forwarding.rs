@@ -71,7 +71,7 @@ fn the_ds_query_of_a_zone_in_a_local_only_domain_is_not_forwarded() {
     let upstream = Upstream::start(|_, _| "NXDOMAIN".to_owned());
     let scene = Scene::new();
     let node = scene.serving_node("one");
-    let zone = "zone create corp.lan --ns ns.example.test";
+    let zone = "zone add corp.lan --ns ns.example.test";
     command(&node, &format!("settings set resolver.upstreams {}\n{zone}\nlocal domain add lan", upstream.address));
     assert_outcomes(node.dns, &[("corp.lan DS", "NODATA"), ("example.test DS", "NXDOMAIN")]);
     assert!(!upstream.has_seen("corp.lan"));

@@ -22,7 +22,7 @@ fn unquoted_names_in_yaml_are_not_imported_with_another_spelling() {
         outside.dns
     );
     fs::write(&file, config).expect("the directory is ours");
-    let report = node.told(&["import", text(&file)]);
+    let report = node.told(&["resolver", "import", text(&file)]);
     let ask = |name: &str| dig(node.dns, &["+rec", "+short", name]);
     let answers = ["no.", "007.", "1.10.", "1.1.", "unused.lan."].map(ask);
     assert_eq!(answers, ["192.0.2.10\n", "192.0.2.7\n", "192.0.2.42\n", "", ""], "{report}");
@@ -45,7 +45,7 @@ fn a_configuration_of_adguard_home_moves_here_in_one_change_and_goes_again() {
         outside.dns
     );
     fs::write(&file, config).expect("the directory is ours");
-    let import = |more: &[&str]| nodes[0].told(&[&["import", text(&file)], more].concat());
+    let import = |more: &[&str]| nodes[0].told(&[&["resolver", "import", text(&file)], more].concat());
     let ask = |name: &str| nodes.iter().map(|node| dig(node.dns, &["+rec", "+short", name])).collect::<String>();
 
     let tried = import(&["--dry-run"]);
@@ -182,7 +182,7 @@ fn clients_of_dnsmasq_and_unbound_get_the_same_answers_after_the_move() {
         let mut node = scene.node(&format!("ns{index}"));
         net.place(&mut node, 1, 53);
         node.start();
-        let told = node.told(&["import", text(&file), "--yes"]);
+        let told = node.told(&["resolver", "import", text(&file), "--yes"]);
         assert!(told.contains("saved as change set"), "{told}");
         let new = address(1, 53).ip().to_string();
         let differing = || {

@@ -208,7 +208,7 @@ fn imported_names_outlast_blocking_rules_pauses_and_another_import() {
     ] {
         fs::write(&file, format!("no-hosts\nno-resolv\nserver=127.0.0.1#{}\n{lines}\n", outside.dns.port()))
             .expect("ours");
-        node.told(&["import", text(&file)]);
+        node.told(&["resolver", "import", text(&file)]);
     }
     until("the closer rule", || dig(node.dns, &["+rec", "bad.wild.example"]).contains("(Blocked)"));
     assert!(!command(&node, "local list").contains("PTR"));
@@ -254,7 +254,7 @@ fn the_closest_rewrite_of_adguard_home_wins_and_a_later_import_replaces_it() {
             format!("schema_version: 14\ndns:\n  upstream_dns: ['{}']\n  rewrites:\n{lines}", outside.dns),
         )
         .expect("it is ours");
-        node.told(&["import", text(&file), "--yes"]);
+        node.told(&["resolver", "import", text(&file), "--yes"]);
     };
     import(&[("*.corp.example", "www.corp.example"), ("nas.lan", "10.0.0.9")]);
     expect(&node, &[("x.corp.example", "192.0.2.80 www.corp.example."), ("nas.lan", "10.0.0.9")]);

@@ -13,8 +13,8 @@ use crate::support::harness::*;
 
 /// The lines of a search, each as client, name, answer, source and node.
 fn found(node: &Node, arguments: &[&str]) -> Vec<String> {
-    let report: Value =
-        serde_json::from_str(&node.told(&[&["queries", "--json"], arguments].concat())).expect("the answer is JSON");
+    let report: Value = serde_json::from_str(&node.told(&[&["query", "list", "--json"], arguments].concat()))
+        .expect("the answer is JSON");
     let lines = report["queries"].as_array().expect("a list").iter();
     lines
         .map(|line| {
@@ -34,14 +34,17 @@ fn what_clients_ask_of_any_node_is_found_on_all() {
     let mut two = scene.node("two").joining(&one).flag("--upstream", free_address());
     two.start();
     until("the cluster", || one.sees_alive(2) && two.sees_alive(2));
-    one.told(&["zone", "create", "corp.example"]);
+    one.told(&["zone", "add", "corp.example"]);
     until("the zone on both", || two.zone("corp.example.").is_some());
-    assert!(one.told(&["queries"]).contains("settings set queries.keep"), "nothing is kept until somebody says so");
+    assert!(
+        one.told(&["query", "list"]).contains("settings set queries.keep"),
+        "nothing is kept until somebody says so"
+    );
     dig(one.dns, &["early.corp.example"]);
     one.told(&["settings", "set", "queries.keep", "7d"]);
     one.told(&["settings", "set", "queries.disk", "true"]);
     one.told(&["block", "ads.example"]);
-    one.told(&["device", "name", "127.0.0.17", "tablet"]);
+    one.told(&["device", "set", "127.0.0.17", "tablet"]);
     until("the setting on both", || two.told(&["settings"]).contains("queries.disk"));
 
     let of = |client: &'static str| move |node: &Node, name: &str| drop(dig(node.dns, &["+rec", "-b", client, name]));
@@ -55,12 +58,12 @@ fn what_clients_ask_of_any_node_is_found_on_all() {
     assert_eq!(found(&two, &["--client", "127.0.0.18"]), ["127.0.0.18 missing.corp.example NXDOMAIN own x1 two"]);
     assert!(found(&one, &["early"]).is_empty(), "what was asked before was not kept");
     assert!(found(&one, &["--until", "2020-01-01"]).is_empty());
-    let told = one.told(&["queries", "--why", "ads.example"]);
+    let told = one.told(&["query", "list", "--why", "ads.example"]);
     assert!(told.contains("`grapevine unblock ads.example`"), "{told}");
 
     // New ones come by themselves, also from the other node.
     let mut follow =
-        one.command(&["queries", "--follow", "--limit", "1"]).stdout(Stdio::piped()).spawn().expect("it starts");
+        one.command(&["query", "list", "--follow", "--limit", "1"]).stdout(Stdio::piped()).spawn().expect("it starts");
     let mut lines = BufReader::new(follow.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
     assert!(lines.by_ref().any(|line| line.starts_with("kept since")));
     tv(&two, "live.corp.example");
@@ -107,13 +110,13 @@ fn what_clients_ask_of_any_node_is_found_on_all() {
 
     // A node that is away is named, and has its queries again when it is back.
     let warnings = scene.path("warnings");
-    let mut follow = one.command(&["queries", "--follow", "--limit", "1"]);
+    let mut follow = one.command(&["query", "list", "--follow", "--limit", "1"]);
     follow.stdout(Stdio::piped()).stderr(File::create(&warnings).expect("the directory is ours"));
     let mut follow = follow.spawn().expect("it starts");
     let mut lines = BufReader::new(follow.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
     assert!(lines.any(|line| line.starts_with("kept since")));
     two.terminate();
-    until("it is away", || one.told(&["queries"]).contains("two: it "));
+    until("it is away", || one.told(&["query", "list"]).contains("two: it "));
     let warnings = || fs::read_to_string(&warnings).expect("a text").matches("two: it ").count();
     until("the warning of --follow", || warnings() > 0);
     tv(&one, "later.corp.example");

@@ -226,6 +226,6 @@ fn a_cluster_asks_the_upstreams_once_for_all_its_nodes() {
     }
     nodes[2].told(&["allow", "www.good.alfa"]);
     assert!(internet.dig("127.0.2.5", &["www.good.alfa"]).contains("192.0.2.1"), "the longer name counts");
-    let upstreams = nodes[0].told(&["upstreams"]);
+    let upstreams = nodes[0].told(&["upstream", "list"]);
     assert!(upstreams.contains(UNBOUND) && upstreams.contains("100 answers"), "{upstreams}");
 }

@@ -105,7 +105,7 @@ impl Scene {
     /// Makes a key file.
     pub(crate) fn keygen(&self, name: &str) -> PathBuf {
         let path = self.path(name);
-        let output = run(PROGRAM, &["keygen", text(&path)]);
+        let output = run(PROGRAM, &["key", "generate", text(&path)]);
         assert!(output.status.success(), "{output:?}");
         path
     }

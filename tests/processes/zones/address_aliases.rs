@@ -22,7 +22,7 @@ fn shop(scene: &Scene) -> (Node, Vec<Node>, String) {
     second.start();
     let nodes = vec![first, second];
     until("the cluster", || nodes.iter().all(|node| node.sees_alive(2)));
-    nodes[0].told(&["zone", "create", SHOP, "--ns", "ns.test"]);
+    nodes[0].told(&["zone", "add", SHOP, "--ns", "ns.test"]);
     until("the zone on both nodes", || nodes.iter().all(|node| !addresses(node, "SOA").is_empty()));
     (outside, nodes, url)
 }
@@ -76,18 +76,18 @@ fn an_alias_has_the_addresses_of_its_target_and_people_see_only_the_alias() {
     // Addresses of people replace it, and it returns after them.
     nodes[0].told(&["record", "add", SHOP, "@ 60 A 192.0.2.99"]);
     await_address(&nodes, &["192.0.2.99"]);
-    nodes[1].told(&["record", "delete", SHOP, "@ A 192.0.2.99"]);
+    nodes[1].told(&["record", "remove", SHOP, "@ A 192.0.2.99"]);
     until_within_a_minute("the alias again", || addresses(&nodes[0], "A") == [&target[..]]);
-    nodes[0].told(&["record", "delete", SHOP, "@", "ALIAS"]);
+    nodes[0].told(&["record", "remove", SHOP, "@", "ALIAS"]);
     until("no address", || nodes.iter().all(|node| addresses(node, "A").is_empty()));
 
     let circular = nodes[0].ctl(&["record", "add", SHOP, "@", "ANAME", "shop.test.", "--yes"]);
     assert!(circular.status.success() && said(&circular).contains("forms a loop"), "{circular:?}");
-    let here = nodes[0].ctl(&["record", "replace", SHOP, "@", "ALIAS", "www.provider.invalid."]);
+    let here = nodes[0].ctl(&["record", "set", SHOP, "@", "ALIAS", "www.provider.invalid."]);
     assert!(said(&here).contains("which has no address") && said(&here).contains("resolver.routes"), "{here:?}");
-    nodes[0].told(&["record", "replace", SHOP, "@", "ALIAS", "missing.corp.example."]);
+    nodes[0].told(&["record", "set", SHOP, "@", "ALIAS", "missing.corp.example."]);
     until("the notice", || {
-        let notices = nodes[1].status()["overview"]["notices"].to_string();
+        let notices = nodes[1].status()["overview"]["problems"].to_string();
         notices.contains("shop.test. is an alias of missing.corp.example.")
             && notices.contains("the alias is not answered")
     });

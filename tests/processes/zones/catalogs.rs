@@ -107,7 +107,7 @@ fn other_servers_take_their_zones_from_a_catalog() {
     let another = ZONE.replace(ORIGIN, "new.example");
     cluster.nodes[1].save("new.example", &another);
     await_zone("a new zone", "new.example", true);
-    cluster.nodes[0].told(&["zone", "delete", "new.example"]);
+    cluster.nodes[0].told(&["zone", "remove", "new.example"]);
     await_zone("the end of a deleted zone", "new.example", false);
 }
 
@@ -127,12 +127,12 @@ fn the_zones_in_the_catalog_of_a_primary_are_mirrored() {
     });
     primary.save("new.example", &ZONE.replace(ORIGIN, "new.example"));
     until("a new zone", || serial(mirror.dns, "new.example").is_some());
-    let refused = mirror.ctl(&["zone", "delete", "new.example", "--yes"]);
+    let refused = mirror.ctl(&["zone", "remove", "new.example", "--yes"]);
     assert!(said(&refused).contains("would return"), "{}", said(&refused));
     mirror.told(&["zone", "adopt", ORIGIN, "--yes"]);
     mirror.told(&["record", "add", ORIGIN, "own A 192.0.2.9"]);
     for zone in [ORIGIN, "new.example"] {
-        primary.told(&["zone", "delete", zone, "--yes"]);
+        primary.told(&["zone", "remove", zone, "--yes"]);
     }
     until("the end of a zone that left the catalog", || serial(mirror.dns, "new.example").is_none());
     assert_eq!(dig(mirror.dns, &["+short", "own.example.test"]).trim(), "192.0.2.9");
@@ -157,7 +157,7 @@ fn an_outer_cluster_answers_for_all_zones_and_holds_no_keys() {
     until("the zone", || serial(outer.dns, ORIGIN).is_some());
     inner.told(&["dnssec", "sign", ORIGIN]);
     until("its signatures", || dig(outer.dns, &["+dnssec", "www.example.test"]).contains("RRSIG"));
-    let keys = outer.told(&["dnssec", "status"]);
+    let keys = outer.told(&["dnssec", "list"]);
     assert!(!keys.contains("KSK") && !keys.contains("CSK"), "{keys}");
     let refused = outer.ctl(&["record", "add", ORIGIN, "own A 192.0.2.9"]);
     assert!(!refused.status.success(), "{}", said(&refused));

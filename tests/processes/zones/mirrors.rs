@@ -103,7 +103,7 @@ fn a_save_that_was_held_is_applied_when_the_zone_is_adopted() {
     node.start();
     node.told(&["zone", "mirror", zone, &primary.dns.to_string()]);
     until("its file", || node.zones.join(format!("{zone}.zone")).exists());
-    let notes = node.told(&["zones"]);
+    let notes = node.told(&["zone", "list"]);
     assert!(notes.contains("mirrored") && !notes.contains("signed"), "{notes}");
 
     node.save(zone, &format!("{}new A 192.0.2.9\n", node.read_file(zone)));
@@ -122,12 +122,12 @@ fn a_mirrored_zone_can_be_deleted_before_its_first_transfer_too() {
     let adopted = said(&node.ctl(&["zone", "adopt", "old.example"]));
     assert!(adopted.contains("not transferred yet"), "{adopted}");
     assert!(node.told(&["zone", "mirror"]).contains("old.example"), "it is still mirrored");
-    let deleted = node.told(&["zone", "delete", "old.example", "--yes"]);
+    let deleted = node.told(&["zone", "remove", "old.example", "--yes"]);
     assert!(deleted.contains(&format!("`grapevine zone mirror old.example. {nobody}`")), "{deleted}");
     assert!(node.told(&["zone", "mirror"]).contains("no secondary zones"));
 
     // Any other zone returns with its content.
-    let deleted = node.told(&["zone", "delete", ORIGIN, "--yes"]);
+    let deleted = node.told(&["zone", "remove", ORIGIN, "--yes"]);
     let (_, restore) = deleted.split_once("`grapevine ").expect("a command");
     let restore = restore.trim().trim_end_matches('`').replace("grapevine ", &format!("{PROGRAM} "));
     let control = ["GRAPEVINE_CONTROL=", text(&node.data)].concat();
@@ -304,7 +304,7 @@ fn an_import_from_files_takes_over_rights_and_names_the_rest() {
     until("the zones", || dig(cluster.nodes[1].dns, &["+short", "www.b.test"]).contains("192.0.2.80"));
     assert!(node.told(&["access", "list"]).contains("ext. update a.test."));
     // An import is no deployment: what people change afterwards is no drift.
-    node.told(&["record", "replace", "a.test", "www A 192.0.2.81"]);
+    node.told(&["record", "set", "a.test", "www A 192.0.2.81"]);
     assert!(!node.told(&["status"]).contains("declared"), "{}", node.told(&["status"]));
     assert!(node.told(&["zone", "import", text(&scene.path("named.conf.local"))]).contains("1 zone imported"), "again");
 

@@ -123,7 +123,7 @@ fn signatures_leave_only_after_every_cache_has_forgotten_the_key() {
     // Caches and secondaries forget all of it within three seconds.
     let node = parent.node(&format!("$TTL 2\n@ SOA ns host 1 1 1 86400 2\n@ NS ns\nns A {NODE}\nwww A 192.0.2.81\n"));
     let records = |rtype| parent.internet.dig(NODE, &["+short", ORIGIN, rtype]);
-    let status = || -> Value { serde_json::from_str(&node.told(&["dnssec", "status", "--json"])).expect("it is JSON") };
+    let status = || -> Value { serde_json::from_str(&node.told(&["dnssec", "list", "--json"])).expect("it is JSON") };
     parent.always_resolves(|| {
         let told = plain(&node.told(&["dnssec", "sign", ORIGIN]));
         assert!(told.contains("can still have unsigned answers. From 20"), "{told}");
@@ -190,7 +190,7 @@ fn a_zone_that_is_signed_elsewhere_is_adopted_once_no_client_expects_signatures(
     node.save(ORIGIN, &signer.sign(30));
     until("the signed zone", || parent.internet.dig(NODE, &["+short", ORIGIN, "DNSKEY"]).contains("257 "));
     until("the DS record", || !adopt().status.success());
-    let deleted = plain(&node.told(&["zone", "delete", ORIGIN]));
+    let deleted = plain(&node.told(&["zone", "remove", ORIGIN]));
     assert!(deleted.contains("warning: the parent zone has a DS record"), "{deleted}");
     until("the warning", || plain(&node.told(&["status"])).contains("which is not signed here any more"));
 }

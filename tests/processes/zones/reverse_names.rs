@@ -6,7 +6,7 @@ use crate::support::harness::*;
 fn with_one_setting_addresses_have_names_also_after_changes() {
     let scene = Scene::new();
     let node = scene.serving_node("n1");
-    node.told(&["zone", "create", "own.example"]);
+    node.told(&["zone", "add", "own.example"]);
     node.told(&["record", "add", "own.example", "nas A 10.9.0.7"]);
     let port = node.dns.port().to_string();
     let ask = |address: &str| said(&run("dig", &["@127.0.0.1", "-p", &port, "-x", address]));
@@ -16,10 +16,10 @@ fn with_one_setting_addresses_have_names_also_after_changes() {
     node.told(&["record", "add", "own.example", "tv A 10.9.0.8"]);
     until("the new address", || ask("10.9.0.8").contains("PTR\ttv.own.example."));
     // A zone of the cluster has the last word.
-    node.told(&["zone", "create", "10.in-addr.arpa"]);
+    node.told(&["zone", "add", "10.in-addr.arpa"]);
     assert!(ask("10.9.0.7").contains("NXDOMAIN"));
-    node.told(&["settings", "unset", "dns.reverse-names"]);
-    node.told(&["zone", "delete", "10.in-addr.arpa", "--yes"]);
+    node.told(&["settings", "reset", "dns.reverse-names"]);
+    node.told(&["zone", "remove", "10.in-addr.arpa", "--yes"]);
     until("no name", || !ask("10.9.0.7").contains("nas.own.example."));
 }
 

@@ -47,10 +47,10 @@ fn a_zone_whose_name_is_too_long_for_hashes_is_signed_with_nsec() {
     node.start();
     // 223 bytes: a hash takes 33 more.
     let zone = format!("{0}.{0}.{0}.{1}.", "a".repeat(63), "b".repeat(29));
-    node.told(&["zone", "create", &zone, "--ns", "ns.test"]);
+    node.told(&["zone", "add", &zone, "--ns", "ns.test"]);
     let refused = node.ctl(&["dnssec", "sign", &zone, "--denial", "nsec3"]);
     assert!(refused.status.code() == Some(4) && said(&refused).contains("--denial nsec"), "{refused:?}");
-    assert!(node.told(&["dnssec", "status"]).contains("signs no zone"), "nothing is stored");
+    assert!(node.told(&["dnssec", "list"]).contains("signs no zone"), "nothing is stored");
     node.told(&["dnssec", "sign", &zone]);
     let refused = node.ctl(&["dnssec", "sign", &zone, "--denial", "nsec3"]);
     assert!(refused.status.code() == Some(4) && said(&refused).contains("too long"), "{refused:?}");
@@ -115,7 +115,7 @@ fn every_node_signs_alike_and_every_answer_is_valid() {
     let first = nodes(&cluster);
 
     cluster.nodes[2].told(&["record", "add", ORIGIN, "new 300 A 192.0.2.82", "--wait", "all"]);
-    cluster.nodes[0].told(&["record", "delete", ORIGIN, "alias", "--wait", "all"]);
+    cluster.nodes[0].told(&["record", "remove", ORIGIN, "alias", "--wait", "all"]);
     cluster.nodes[1].told(&["record", "add", ORIGIN, "alias 300 CNAME new", "--wait", "all"]);
     let second = nodes(&cluster);
     let signed = |records: &BTreeSet<String>| -> BTreeSet<String> {
@@ -131,7 +131,7 @@ fn every_node_signs_alike_and_every_answer_is_valid() {
     cluster.nodes[0].kill();
     cluster.nodes[0].start();
     assert_eq!(nodes(&cluster), second);
-    let status = cluster.nodes[0].told(&["dnssec", "status"]);
+    let status = cluster.nodes[0].told(&["dnssec", "list"]);
     assert!(status.contains("is signed. The next signatures are"), "{status}");
 
     cluster.nodes[1].told(&["dnssec", "sign", ORIGIN, "--denial", "nsec3"]);
@@ -141,13 +141,13 @@ fn every_node_signs_alike_and_every_answer_is_valid() {
     let hashed = nodes(&cluster);
     assert!(has(&second, "NSEC") && has(&hashed, "NSEC3") && !has(&hashed, "NSEC"));
     cluster.nodes[2].told(&["record", "add", ORIGIN, "x.y.z 300 A 192.0.2.83", "--wait", "all"]);
-    cluster.nodes[0].told(&["record", "delete", ORIGIN, "a.b.c", "--wait", "all"]);
+    cluster.nodes[0].told(&["record", "remove", ORIGIN, "a.b.c", "--wait", "all"]);
     cluster.nodes[0].told(&["record", "add", ORIGIN, "a.b.c 300 TXT again", "--wait", "all"]);
     nodes(&cluster);
 
     let own = said(&cluster.nodes[0].ctl(&["record", "add", ORIGIN, "@ 60 CDS 0 0 0 00"]));
     assert!(own.contains("makes such records itself"), "{own}");
-    cluster.nodes[0].told(&["record", "delete", ORIGIN, "@", "CDS", "--wait", "all"]);
+    cluster.nodes[0].told(&["record", "remove", ORIGIN, "@", "CDS", "--wait", "all"]);
     let ending = cluster.nodes[2].told(&["dnssec", "unsign", ORIGIN, "--yes"]);
     assert!(ending.contains("--now"), "nobody can tell whether the parent zone has a DS record: {ending}");
     nodes(&cluster);
@@ -155,7 +155,7 @@ fn every_node_signs_alike_and_every_answer_is_valid() {
     let left = |node: &Node| dig(node.dns, &[ORIGIN, "AXFR", "+noall", "+answer"]);
     until("the signatures to leave", || cluster.nodes.iter().all(|node| !left(node).contains("RRSIG")));
     assert!(!left(&cluster.nodes[0]).contains("NSEC"));
-    assert!(cluster.nodes[0].told(&["dnssec", "status"]).contains("signs no zone"));
+    assert!(cluster.nodes[0].told(&["dnssec", "list"]).contains("signs no zone"));
 }
 
 #[test]
@@ -189,7 +189,7 @@ fn signatures_stay_until_the_parent_zone_has_forgotten_the_key() {
     assert!(plain(told.clone()).contains("The parent zone has no DS record"), "{told}");
     node.told(&["record", "add", "test", &format!("example {}", ds.trim()), "--wait", "all"]);
     // The zone's TTL is an hour, and its secondaries look every two hours.
-    let early = plain(node.told(&["dnssec", "status"]));
+    let early = plain(node.told(&["dnssec", "list"]));
     assert!(early.contains("The parent zone has a DS record already"), "{early}");
 
     let ending = plain(node.told(&["dnssec", "unsign", ORIGIN, "--yes"]));
@@ -209,7 +209,7 @@ fn signatures_stay_until_the_parent_zone_has_forgotten_the_key() {
     let below = plain(node.told(&["dnssec", "sign", "a.sub.test"]));
     assert!(below.contains("cannot find out which DS records"), "{below}");
 
-    node.told(&["record", "delete", "test", "example", "DS", "--wait", "all"]);
+    node.told(&["record", "remove", "test", "example", "DS", "--wait", "all"]);
     let refused = plain(said(&node.ctl(&["dnssec", "unsign", ORIGIN])));
     assert!(refused.contains("caches can have one until 20"), "{refused}");
     let ending = plain(node.told(&["dnssec", "unsign", ORIGIN, "--yes"]));
@@ -236,7 +236,7 @@ fn a_zone_stays_signed_when_its_serial_begins_anew() {
         until("the new serial", || cluster.nodes.iter().all(|node| serial(node) == Some(new)));
         assert!(cluster.nodes.iter().all(|node| keys(node) == key), "serial {new}");
     }
-    assert!(cluster.nodes[1].told(&["dnssec", "status"]).contains("is signed"));
+    assert!(cluster.nodes[1].told(&["dnssec", "list"]).contains("is signed"));
 }
 
 #[test]
@@ -375,7 +375,7 @@ fn answers_of_two_providers_are_valid_with_the_keys_that_either_serves() {
     assert!(!added.contains("warning"), "{added}");
     let other = cluster(&scene, 1, &signer.sign_with(11, &our_key)).remove(0);
     until("both to serve both keys", || keys(&ours).len() == 2 && keys(&ours) == keys(&other));
-    assert!(ours.told(&["dnssec", "status"]).contains("of another provider"));
+    assert!(ours.told(&["dnssec", "list"]).contains("of another provider"));
 
     let nodes = [ours, other];
     Resolver::start(&scene.path("keys"), &format!("{our_key}{their_key}\n"), &nodes).always_validates(|| {
@@ -398,7 +398,7 @@ fn undo_reverts_a_dnssec_command_unless_the_parent_zone_or_caches_forbid_it() {
     until("the signatures to go", || records("DNSKEY").is_empty());
 
     let told = node.told(&["dnssec", "sign", ORIGIN]);
-    let changes: serde_json::Value = serde_json::from_str(&node.told(&["changes", "--json"])).expect("JSON");
+    let changes: serde_json::Value = serde_json::from_str(&node.told(&["change", "list", "--json"])).expect("JSON");
     let signing =
         changes.as_array().and_then(|all| all.iter().find(|change| change["who"] != "")).expect("it is listed");
     let (_, ds) = told.rsplit_once(" IN ").expect("a record");

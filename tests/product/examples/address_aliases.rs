@@ -13,7 +13,7 @@ fn shop(scene: &Scene, records: &[&str]) -> Vec<Node> {
     let nodes = Vec::from(["one", "two"].map(|name| scene.world.add_node(name, &forwarding())));
     nodes.iter().for_each(Node::start);
     until("the cluster", || nodes.iter().all(|node| node.sees_alive(2)));
-    nodes[0].told(&["zone", "create", SHOP, "--ns", "ns.test"]);
+    nodes[0].told(&["zone", "add", SHOP, "--ns", "ns.test"]);
     until("the zone on both nodes", || nodes.iter().all(|node| !addresses(node, "SOA").is_empty()));
     nodes
 }
@@ -70,7 +70,7 @@ fn an_alias_has_the_real_addresses_whatever_clients_get() {
     }
     assert!(nodes.iter().all(|node| !node.ask(CLIENT, "inner.corp.example", "A").data("A").contains(&"10.1.2.3")));
     alias("loop");
-    until("the notice", || nodes[0].status()["overview"]["notices"].to_string().contains("forms a loop"));
+    until("the notice", || nodes[0].status()["overview"]["problems"].to_string().contains("forms a loop"));
     nodes[0].told(&["settings", "reset", "resolver.dns64"]);
     nodes[0].told(&["settings", "set", "resolver.no-ipv6", "true"]);
     alias("six");

@@ -39,7 +39,7 @@ fn urls_are_sealed_at_once_also_while_a_member_is_down() {
 
     // With a new key it is sealed again, and the old key goes.
     let before = stored(&first);
-    first.told(&["keys", "rotate"]);
+    first.told(&["key", "rotate"]);
     assert!(stored(&first) != before && stored(&first).contains("sealed:"));
     let same = first.told(&["blocklist", "add", "second", &url.replace(PASSWORD, "pass-4712")]);
     assert!(same.contains("nothing has changed"), "{same}");

@@ -11,12 +11,12 @@ const SHOP: &str = "shop.test";
 
 /// The lines of the list about changes that people made, without numbers and times.
 fn listed(node: &Node) -> Vec<String> {
-    let list = node.told(&["changes"]);
+    let list = node.told(&["change", "list"]);
     list.lines().map(|line| line.splitn(3, "  ").last().expect("three columns").to_owned()).collect()
 }
 
 pub(super) fn number(node: &Node, part: &str) -> String {
-    let list = node.told(&["changes"]);
+    let list = node.told(&["change", "list"]);
     let line = list.lines().find(|line| line.contains(part)).unwrap_or_else(|| panic!("{part}: {list}"));
     line.split("  ").next().expect("a number").to_owned()
 }
@@ -37,7 +37,7 @@ fn a_deployment_that_creates_a_zone_keeps_its_note() {
 fn a_change_of_any_kind_is_listed_and_taken_back() {
     let cluster = Cluster::start(2);
     let [one, two] = &cluster.nodes[..] else { panic!("two nodes") };
-    one.told(&["zone", "create", SHOP, "--ns", "ns.test"]);
+    one.told(&["zone", "add", SHOP, "--ns", "ns.test"]);
     until("the new zone on the other node", || !two.lookup("shop.test.", "SOA").is_empty());
 
     // A deployment of two zones, made on one node and taken back on the other one.
@@ -56,7 +56,7 @@ fn a_change_of_any_kind_is_listed_and_taken_back() {
     assert_eq!(addresses("later.shop.test."), ["192.0.2.8"]);
 
     // A deleted zone exists again.
-    one.told(&["zone", "delete", SHOP, "--yes"]);
+    one.told(&["zone", "remove", SHOP, "--yes"]);
     until("the deletion on the other node", || listed(two)[0].contains("deleted"));
     let restored = two.told(&["undo"]);
     assert!(restored.contains("taken back: zone shop.test. deleted"), "{restored}");

@@ -42,7 +42,7 @@ fn an_alias_whose_lookup_fails_keeps_its_addresses_or_fails() {
             "record set {ORIGIN} app ALIAS new.provider.example.\nrecord add {ORIGIN} fresh ALIAS new.provider.example.
              record add {ORIGIN} own ALIAS new.provider.example. --view inside"
         ));
-        until("the failure", || node.status()["overview"]["notices"].to_string().matches("has failed").count() == 3);
+        until("the failure", || node.status()["overview"]["problems"].to_string().matches("has failed").count() == 3);
         for client in [CLIENT, INSIDE] {
             assert_eq!(["app", "fresh"].map(|it| addresses(&node, client, it)), ["203.0.113.1", "SERVFAIL"]);
         }
@@ -95,7 +95,7 @@ fn an_alias_fails_aaaa_queries_until_a_lookup_of_its_target_has_a_result() {
     fail(&["AAAA"]);
     until("the new target", || addresses(&node, CLIENT, "app") == "203.0.113.2");
     assert_eq!(ipv6().rcode, "SERVFAIL");
-    until("the notice", || node.status()["overview"]["notices"].to_string().contains("AAAA queries get SERVFAIL"));
+    until("the notice", || node.status()["overview"]["problems"].to_string().contains("AAAA queries get SERVFAIL"));
     let said = node.ctl(&["record", "add", ORIGIN, "fresh", "ALIAS", "new.lb.example."]).said();
     assert!(said.contains("AAAA queries get SERVFAIL"), "{said}");
 

@@ -14,10 +14,10 @@ fn any_node_tells_in_one_sentence_how_the_cluster_is() {
     cluster.nodes[2].kill();
     let says = |cluster: &Cluster, words: &str| cluster.nodes[0].told(&["status"]).contains(words);
     until("its silence to be seen", || says(&cluster, &format!("2 of 3 nodes serve the same zone; {gone}")));
-    let early = cluster.nodes[1].ctl(&["members", "forget", &cluster.nodes[0].name]);
+    let early = cluster.nodes[1].ctl(&["member", "remove", &cluster.nodes[0].name]);
     assert!(early.said().contains("must be stopped first"), "{}", early.said());
     until("it to count as down", || says(&cluster, &format!("member remove {gone}")));
-    until("the other node to see it too", || cluster.nodes[1].ctl(&["members", "forget", &gone]).is_ok());
+    until("the other node to see it too", || cluster.nodes[1].ctl(&["member", "remove", &gone]).is_ok());
     until("it to be forgotten everywhere", || {
         cluster.running().all(|node| node.told(&["status"]) == "2 of 2 nodes serve the same zone\n")
     });
@@ -29,7 +29,7 @@ fn any_node_tells_in_one_sentence_how_the_cluster_is() {
     let stopped = format!("2 of 3 nodes serve the same zone; {gone} was stopped");
     until("its absence to be seen", || cluster.running().all(|node| node.told(&["status"]).contains(&stopped)));
     assert_eq!(cluster.nodes[1].ctl(&["status", "--check"]).exit, Exit::No);
-    cluster.nodes[1].told(&["members", "forget", &gone]);
+    cluster.nodes[1].told(&["member", "remove", &gone]);
     until("it to be forgotten everywhere", || cluster.running().all(|node| node.ctl(&["status", "--check"]).is_ok()));
 }
 
@@ -44,12 +44,12 @@ fn a_node_that_restarts_alone_misses_the_others() {
     let alone = &cluster.nodes[2];
     until("the others to be missed", || alone.told(&["status"]).starts_with("1 of 3 nodes"));
     assert_eq!(alone.ctl(&["status", "--check"]).exit, Exit::No);
-    let refused = alone.ctl(&["keys", "rotate"]);
+    let refused = alone.ctl(&["key", "rotate"]);
     assert!(refused.said().contains("member remove"), "{}", refused.said());
     // Only their addresses are known.
     for (name, state) in alone.members().into_iter().filter(|(_, state)| state != "alive") {
         assert_eq!(state, "down");
-        alone.told(&["members", "forget", &name]);
+        alone.told(&["member", "remove", &name]);
     }
     until("them to be forgotten", || alone.ctl(&["status", "--check"]).is_ok());
 }
@@ -84,7 +84,7 @@ fn one_edit_is_taken_back_and_later_ones_stay() {
     let cluster = Cluster::start(2);
     let node = &cluster.nodes[0];
     let serial = || node.serial(ORIGIN).expect("the zone").to_string();
-    node.told(&["record", "replace", ORIGIN, "www", "A", "192.0.2.81"]);
+    node.told(&["record", "set", ORIGIN, "www", "A", "192.0.2.81"]);
     let wrong = serial();
     node.told(&["record", "add", ORIGIN, "later.example.test", "A", "192.0.2.82"]);
     let shown = node.told(&["zone", "undo", ORIGIN, &wrong, "--dry-run"]);
@@ -94,8 +94,8 @@ fn one_edit_is_taken_back_and_later_ones_stay() {
     assert_eq!(node.told(&["record", "list", ORIGIN, "later"]), "later.example.test. 3600 IN A 192.0.2.82\n");
     let unknown = node.ctl(&["zone", "undo", ORIGIN, "5"]);
     assert!(unknown.said().contains("no edit of example.test. led to serial 5"), "{}", unknown.said());
-    node.told(&["zone", "create", "new.example", "--ns", "ns1.example.test"]);
-    let again = node.ctl(&["zone", "create", "new.example"]);
+    node.told(&["zone", "add", "new.example", "--ns", "ns1.example.test"]);
+    let again = node.ctl(&["zone", "add", "new.example"]);
     assert!(again.said().contains("exists already"), "{}", again.said());
     until("the new zone", || cluster.nodes[1].lookup("new.example", "NS") == ["ns1.example.test."]);
 }

@@ -17,7 +17,7 @@ fn is_blocked(node: &Node, client: u8) -> bool {
 }
 
 fn newest(node: &Node) -> Value {
-    serde_json::from_str::<Value>(&node.run("changes --json")).expect("JSON")[0].clone()
+    serde_json::from_str::<Value>(&node.run("change list --json")).expect("JSON")[0].clone()
 }
 
 #[test]
@@ -31,7 +31,7 @@ fn a_change_of_a_group_is_one_entry_in_the_history_of_rpz_which_zone_undo_and_ro
     let second = newest(node);
     assert_eq!((&second["origin"], &second["note"]), (&"rpz.".into(), &"group kids".into()));
     assert_eq!(second["changes"], serde_json::json!(["+group kids: clients 127.0.0.3/32"]));
-    assert_eq!(node.run("changes").matches("group kids").count(), 2);
+    assert_eq!(node.run("change list").matches("group kids").count(), 2);
     assert!(node.lookup("kids.rpz-group.rpz.", "TXT").is_empty() && is_blocked(node, 3));
 
     assert_eq!(
@@ -100,7 +100,7 @@ fn clients_merge_and_two_sources_of_a_list_are_a_conflict_after_a_partition() {
             is_blocked(node, 3) && is_blocked(node, 4) && !groups.contains("127.0.0.2") && !groups.contains("guests"),
             "{groups}"
         );
-        assert!(node.run("conflicts").contains("blocklist ads: changed concurrently"));
+        assert!(node.run("conflict list").contains("blocklist ads: changed concurrently"));
     }
 }
 
@@ -108,7 +108,7 @@ fn clients_merge_and_two_sources_of_a_list_are_a_conflict_after_a_partition() {
 fn groups_go_and_return_with_the_zone_rpz_and_an_undo_leaves_no_group_without_its_device() {
     let cluster = start(1);
     let node = &cluster.nodes[0];
-    node.run("device name 127.0.0.2 tablet");
+    node.run("device set 127.0.0.2 tablet");
     let named = newest(node);
     node.run("group add kids tablet");
     node.run("block games.example --group kids");
@@ -120,7 +120,7 @@ fn groups_go_and_return_with_the_zone_rpz_and_an_undo_leaves_no_group_without_it
     }
     assert!(!node.run("group list").contains("kids"));
     node.run("undo");
-    node.run("zone delete rpz --yes");
+    node.run("zone remove rpz --yes");
     assert!(!node.run("group list").contains("kids") && !node.ctl(&["group", "remove", "kids"]).is_ok());
     node.run("undo");
     assert!(is_blocked(node, 2));
@@ -137,8 +137,8 @@ fn an_undo_keeps_the_clients_that_another_node_has_added_concurrently() {
     assert!(cluster.running().all(|node| is_blocked(node, 4) && !node.run("group list").contains("127.0.0.3")));
 
     cluster.nodes[0].run("group add kids 127.0.0.5");
-    cluster.partition([&["zone delete rpz --yes"], &["group add kids 127.0.0.6"]]);
-    let changes: Value = serde_json::from_str(&cluster.nodes[0].run("changes --json")).expect("JSON");
+    cluster.partition([&["zone remove rpz --yes"], &["group add kids 127.0.0.6"]]);
+    let changes: Value = serde_json::from_str(&cluster.nodes[0].run("change list --json")).expect("JSON");
     let deletion = changes.as_array().and_then(|all| all.iter().find(|change| change["what"] == "deleted"));
     cluster.nodes[0].run(&format!("undo {}", deletion.expect("it is listed")["number"]));
     assert!([2, 5, 6].into_iter().all(|client| is_blocked(&cluster.nodes[0], client)));

@@ -33,7 +33,7 @@ fn a_deleted_zone_has_its_log_and_can_be_brought_back_from_it() {
     let node = scene.serving_node("node1");
     let last = node.serial(ORIGIN).expect("the zone");
     let text = records(&node, &[]);
-    node.told(&["zone", "delete", ORIGIN, "--yes"]);
+    node.told(&["zone", "remove", ORIGIN, "--yes"]);
     assert_eq!(kinds(&node), ["deleted", "created"]);
     assert_eq!(records(&node, &["--at", &last.to_string()]), text);
     let refused = node.ctl(&["zone", "rollback", ORIGIN, &last.to_string()]);
@@ -59,11 +59,11 @@ fn a_shadowed_record_is_listed_with_what_is_served_instead_and_settled_by_an_edi
     cluster.nodes[1].start();
     save(&cluster.nodes[1], "alias.example.test. 60 CNAME www\n");
     until("the alias", || !alias(&cluster.nodes[1], "CNAME").is_empty());
-    assert_eq!(cluster.nodes[1].told(&["conflicts"]), "no conflicts\n");
+    assert_eq!(cluster.nodes[1].told(&["conflict", "list"]), "no conflicts\n");
     cluster.nodes[0].start();
     cluster.await_equal();
     for node in &cluster.nodes {
-        let zone = &json(node, &["conflicts"])["zones"][0];
+        let zone = &json(node, &["conflict", "list"])["zones"][0];
         let shadowed = &zone["shadowed"][0];
         assert_eq!((&zone["origin"], &zone["shadowed_count"]), (&"example.test.".into(), &1.into()));
         assert_eq!(shadowed["record"], "alias.example.test. 60 IN A 192.0.2.9");
@@ -72,7 +72,7 @@ fn a_shadowed_record_is_listed_with_what_is_served_instead_and_settled_by_an_edi
         let restore = "grapevine record remove example.test. 'alias.example.test. CNAME www.example.test.'";
         // Released clients can run the commands in the JSON.
         assert_eq!(shadowed["restore"][0], restore.replace("remove", "delete"));
-        let said = node.told(&["conflicts"]);
+        let said = node.told(&["conflict", "list"]);
         assert!(said.contains("not served: alias.example.test. 60 IN A 192.0.2.9") && said.contains(restore), "{said}");
     }
     cluster.await_files(ORIGIN);
@@ -80,5 +80,5 @@ fn a_shadowed_record_is_listed_with_what_is_served_instead_and_settled_by_an_edi
     let kept = file.split_inclusive('\n').filter(|line| !(line.starts_with("alias") && line.contains("CNAME")));
     cluster.nodes[0].save_zone(ORIGIN, &String::from_iter(kept));
     cluster.await_answer("alias.example.test.", "A", &["192.0.2.9"]);
-    assert_eq!(cluster.nodes[1].told(&["conflicts"]), "no conflicts\n");
+    assert_eq!(cluster.nodes[1].told(&["conflict", "list"]), "no conflicts\n");
 }

@@ -15,7 +15,7 @@ fn undo_prints_the_change_and_its_inverse_as_json() {
     let node = scene.serving_node("node");
     let address = || node.lookup("app.example.test", "A").join(" ");
     node.told(&["record", "add", ORIGIN, "app", "A", "192.0.2.7"]);
-    let id = output(&node, &["changes"])[0]["id"].clone();
+    let id = output(&node, &["change", "list"])[0]["id"].clone();
     let planned = output(&node, &["undo", "--dry-run"]);
     assert_eq!((&planned[0]["id"], &planned[0]["dry_run"]), (&id, &json!(true)), "{planned}");
     assert_eq!(address(), "192.0.2.7");

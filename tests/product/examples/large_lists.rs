@@ -75,8 +75,8 @@ fn the_removal_of_a_packed_zone_advises_an_undo_and_the_reports_count_its_rules(
     let removed = Vec::from_iter(node.run("zone remove ads.list --yes").split_whitespace()).join(" ");
     assert!(removed.contains("`grapevine undo`") && removed.contains("`grapevine blocklist remove ads`"), "{removed}");
     assert!(node.get("/v1/blocking")["lists"][0]["rules"].is_null());
-    let restored = node.control("POST", "/v1/zones/ads.list/restore", "").body;
-    assert!(restored.contains("\"records\":20004") && is_blocked(node, "n7.example"), "{restored}");
+    node.run("undo");
+    assert!(is_packed(node) && is_blocked(node, "n7.example"));
 }
 
 #[test]

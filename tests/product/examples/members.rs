@@ -8,7 +8,7 @@ use super::fixture::*;
 use crate::world::Node;
 
 fn events(node: &Node, member: &str) -> Vec<Value> {
-    serde_json::from_str(&node.told(&["members", "events", member, "--json"])).expect("JSON")
+    serde_json::from_str(&node.told(&["member", "events", member, "--json"])).expect("JSON")
 }
 
 #[test]
@@ -17,12 +17,15 @@ fn every_node_knows_the_sites_and_the_history_of_the_members() {
     let cluster = Cluster::start_each(3, site);
     for node in &cluster.nodes {
         until("the sites", || {
-            let members: Vec<Value> = serde_json::from_str(&node.told(&["members", "--json"])).expect("JSON");
+            let members: Vec<Value> = serde_json::from_str(&node.told(&["member", "list", "--json"])).expect("JSON");
             members.iter().map(|member| word(&member["site"])).eq(["default", "default", "lyon"])
         });
     }
     assert!(
-        cluster.nodes[0].told(&["members"]).lines().any(|line| line.starts_with("node3") && line.ends_with("lyon"))
+        cluster.nodes[0]
+            .told(&["member", "list"])
+            .lines()
+            .any(|line| line.starts_with("node3") && line.ends_with("lyon"))
     );
     cluster.nodes[2].kill();
     let last = |node: &Node, kind: &str| events(node, "node3").into_iter().rfind(|event| event["kind"] == kind);
@@ -32,12 +35,12 @@ fn every_node_knows_the_sites_and_the_history_of_the_members() {
     assert_eq!(witnesses, ["node1", "node2"]);
     cluster.nodes[2].start();
     until("the restart", || last(&cluster.nodes[0], "restarted").is_some());
-    let table = cluster.nodes[0].told(&["members", "events"]);
+    let table = cluster.nodes[0].told(&["member", "events"]);
     assert!(
         ["joined", "suspected", "no answer over UDP or TCP", "witnesses: "].iter().all(|it| table.contains(it)),
         "{table}"
     );
-    let unknown = cluster.nodes[0].ctl(&["members", "events", "node9"]);
+    let unknown = cluster.nodes[0].ctl(&["member", "events", "node9"]);
     assert!(!unknown.is_ok() && unknown.said().contains("no member is named"), "{}", unknown.said());
 }
 

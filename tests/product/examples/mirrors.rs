@@ -205,14 +205,14 @@ fn an_expired_zone_begins_anew_with_a_lower_serial() {
     // It is set up again on the same address, and counts from the start.
     serve(&scene, 3);
     until("the reason in the status", || {
-        let notices = node.status()["overview"]["notices"].to_string();
+        let notices = node.status()["overview"]["problems"].to_string();
         notices.contains("serial 3 is lower than 7") && notices.contains("mirror it again")
     });
     assert_eq!(node.serial(OLD), Some(7), "the last version is served until it expires");
     until("the new version", || node.lookup(&format!("ns1.{OLD}"), "A") == ["192.0.2.3"]);
     assert_eq!(node.serial(OLD), Some(3));
     // Deleting the zone and mirroring it again avoids the wait.
-    node.told(&["zone", "delete", OLD, "--yes"]);
+    node.told(&["zone", "remove", OLD, "--yes"]);
     serve(&scene, 1);
     node.told(&["zone", "mirror", OLD, PRIMARY]);
     until("the primary's new version", || node.serial(OLD) == Some(1));

@@ -10,15 +10,15 @@ use crate::world::Node;
 #[test]
 fn edits_that_are_concurrent_with_the_deletion_of_a_zone_apply_when_it_is_restored() {
     let cluster = Cluster::start(2);
-    let edits = ["record add example.test new 60 A 192.0.2.7", "record delete example.test www A"];
-    cluster.partition([&["zone delete example.test --yes", "undo"], &edits]);
+    let edits = ["record add example.test new 60 A 192.0.2.7", "record remove example.test www A"];
+    cluster.partition([&["zone remove example.test --yes", "undo"], &edits]);
     cluster.await_answer("new.example.test.", "A", &["192.0.2.7"]);
     cluster.await_answer("www.example.test.", "A", &[]);
 
-    cluster.partition([&["zone delete example.test --yes"], &["record add example.test late 60 A 192.0.2.8"]]);
+    cluster.partition([&["zone remove example.test --yes"], &["record add example.test late 60 A 192.0.2.8"]]);
     until("the deletion to win", || cluster.running().all(|node| node.zone(ORIGIN).is_none()));
     assert!(cluster.nodes[1].log().contains("they apply if the deletion is undone"));
-    let changes: Value = serde_json::from_str(&cluster.nodes[0].run("changes --json")).expect("JSON");
+    let changes: Value = serde_json::from_str(&cluster.nodes[0].run("change list --json")).expect("JSON");
     let deletion = changes.as_array().and_then(|all| all.iter().find(|change| change["what"] == "deleted"));
     cluster.nodes[0].run(&format!("undo {}", deletion.expect("it is listed")["number"]));
     cluster.await_answer("late.example.test.", "A", &["192.0.2.8"]);
@@ -33,7 +33,7 @@ fn lists_merge_by_element_and_conflicts_are_listed_until_they_are_resolved() {
     let second = ["settings add dns.allow-transfer 192.0.2.0/24", "settings set dns.rrl.slip 4", "tsig add k"];
     cluster.partition([&first, &second]);
     for node in &cluster.nodes {
-        let (settings, conflicts) = (node.run("settings --json"), node.run("conflicts"));
+        let (settings, conflicts) = (node.run("settings --json"), node.run("conflict list"));
         let value = |settings: Value| {
             let list = settings["settings"].as_array()?.iter().find(|it| it["key"] == "dns.allow-transfer")?;
             Some(list["value"].as_str()?.to_owned())
@@ -54,16 +54,16 @@ fn lists_merge_by_element_and_conflicts_are_listed_until_they_are_resolved() {
     cluster.nodes[0].run("tsig remove k");
     let undone = cluster.nodes[0].run("settings undo dns.rrl.slip");
     assert!(undone.contains("dns.rrl.slip = 3"), "the other side's value stays: {undone}");
-    assert_eq!(cluster.nodes[0].run("conflicts"), "no conflicts\n");
+    assert_eq!(cluster.nodes[0].run("conflict list"), "no conflicts\n");
 }
 
 #[test]
 fn a_node_that_joined_later_fetches_a_change_to_undo_it() {
     let mut cluster = Cluster::start(1);
     let mut ids = Vec::new();
-    for line in ["record replace example.test www 60 A 192.0.2.99", "token add ci"] {
+    for line in ["record set example.test www 60 A 192.0.2.99", "token add ci"] {
         cluster.nodes[0].run(line);
-        let changes: Value = serde_json::from_str(&cluster.nodes[0].run("changes -n 1 --json")).expect("JSON");
+        let changes: Value = serde_json::from_str(&cluster.nodes[0].run("change list -n 1 --json")).expect("JSON");
         ids.push(changes[0]["id"].as_str().expect("an id").to_owned());
     }
     let late = cluster.scene.node("late");
@@ -83,24 +83,24 @@ fn an_edit_is_undone_in_a_restored_zone_but_not_in_another_one_with_its_name() {
     let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     let mut numbers = Vec::new();
-    for line in ["record delete example.test www A", "record delete example.test note TXT"] {
+    for line in ["record remove example.test www A", "record remove example.test note TXT"] {
         node.run(line);
-        let changes: Value = serde_json::from_str(&node.run("changes -n 1 --json")).expect("JSON");
+        let changes: Value = serde_json::from_str(&node.run("change list -n 1 --json")).expect("JSON");
         numbers.push(changes[0]["number"].to_string());
     }
     for line in
-        ["zone delete example.test --yes", "undo", &format!("undo {}", numbers[0]), "zone delete example.test --yes"]
+        ["zone remove example.test --yes", "undo", &format!("undo {}", numbers[0]), "zone remove example.test --yes"]
     {
         node.run(line);
     }
-    node.run("zone create example.test --ns ns.example.net.");
+    node.run("zone add example.test --ns ns.example.net.");
     assert!(node.ctl(&["undo", &numbers[1]]).said().contains("has been replaced by another zone"));
     assert_eq!(node.lookup("note.example.test.", "TXT"), [""; 0]);
 }
 
-/// Sets a password with `person add` or `person password`, logs in with it, and returns the session cookie.
+/// Sets a password with `person add` or `user set password`, logs in with it, and returns the session cookie.
 fn set_password(node: &Node, verb: &str, user: &str, password: &str) -> String {
-    let output = node.command(&["person", verb, user], &format!("{password}\n"));
+    let output = node.command(&["user", verb, user], &format!("{password}\n"));
     assert!(output.is_ok(), "{output:?}");
     let body = json!({"name": user, "password": password}).to_string();
     node.http("POST", "/v1/session", &[], &body).cookie.expect("the new password works")
@@ -121,7 +121,7 @@ fn a_removal_a_demotion_and_a_new_password_survive_concurrent_changes_of_the_use
     };
     assert_eq!(users(&cluster.nodes[0]), ["u0 admin", "u1 admin", "u2 admin"]);
     assert!(old.iter().all(|cookie| accepts(&cluster.nodes[0], cookie)));
-    let sides = [(&["u2"][..], "person remove u0\nperson rights u1 read"), (&["u0", "u1"], "person rights u2 read")];
+    let sides = [(&["u2"][..], "person remove u0\nuser set scope u1 read"), (&["u0", "u1"], "user set scope u2 read")];
     let mut new = Vec::new();
     cluster.partition_with(|side, node| {
         let (users, lines) = sides[side];
@@ -143,7 +143,7 @@ fn a_node_that_has_just_restarted_does_not_lock_a_member_out_by_a_key_rotation()
     let secret = cluster.nodes[0].run("tsig show k");
     cluster.partition_with(|side, node| {
         if side == 1 {
-            let refused = node.ctl(&["keys", "rotate"]);
+            let refused = node.ctl(&["key", "rotate"]);
             assert!(!refused.is_ok(), "{refused:?}");
         }
     });

@@ -181,13 +181,8 @@ fn a_deleted_file_removes_the_appended_transfer_rule_and_keeps_a_manual_one() {
 }
 
 #[test]
-fn a_restored_zone_has_its_transfer_rule_unless_only_an_administrator_could_remove_it() {
-    for (is_by_file, scope, route, has_rule) in [
-        (false, "admin", "/v1/zones/example.test/restore", true),
-        (false, "edit", "/v1/zones/example.test/restore", false),
-        (true, "edit", "/v1/zones/example.test/restore", true),
-        (true, "edit", "/v1/undo", true),
-    ] {
+fn a_zone_is_restored_with_its_transfer_rule_unless_only_an_administrator_could_remove_it() {
+    for (is_by_file, scope, status) in [(false, "admin", 200), (false, "edit", 403), (true, "edit", 200)] {
         let node = &Cluster::start(1).nodes[0];
         let token = node.told(&["token", "add", "caller", "--scope", scope]);
         set_metadata(node, "ALLOW-AXFR-FROM", "192.0.2.0/24");
@@ -198,19 +193,21 @@ fn a_restored_zone_has_its_transfer_rule_unless_only_an_administrator_could_remo
         } else {
             node.run("zone remove example.test --yes");
         }
-        let restored = node.http_as(&token, "POST", route, "{}");
-        assert_eq!((restored.status, restored.body.contains("without its access rules")), (200, !has_rule));
-        assert_eq!(node.ask("192.0.2.1", ORIGIN, "AXFR").rcode == "NOERROR", has_rule, "{scope} {route}");
+        assert_eq!(node.http_as(&token, "POST", "/v1/undo", "{}").status, status, "{scope}");
+        assert_eq!(node.ask("192.0.2.1", ORIGIN, "AXFR").rcode == "NOERROR", status == 200, "{scope}");
     }
 }
 
 #[test]
-fn a_restored_zone_lacks_a_transfer_rule_that_was_revoked_since() {
+fn the_undo_of_a_deletion_does_not_restore_a_transfer_rule_that_was_revoked_since() {
     let node = &Cluster::start(1).nodes[0];
     set_metadata(node, "ALLOW-AXFR-FROM", "192.0.2.0/24");
     let rule = "192.0.2.0/24 transfer example.test";
-    node.run_all(&format!("zone remove example.test --yes\naccess add {rule}\naccess remove {rule}"));
-    assert!(node.control("POST", "/v1/zones/example.test/restore", "").body.contains("have changed since"));
+    node.run("zone remove example.test --yes");
+    let deletion = node.get("/v1/changes")["entries"][0]["id"].as_str().expect("an id").to_owned();
+    node.run_all(&format!("access add {rule}\naccess remove {rule}"));
+    let refused = node.ctl(&["undo", "--id", &deletion]);
+    assert!(!refused.is_ok() && refused.said().contains(rule), "{}", refused.said());
     assert_eq!(node.ask("192.0.2.1", ORIGIN, "AXFR").rcode, "REFUSED");
 }
 

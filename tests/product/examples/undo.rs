@@ -45,7 +45,7 @@ fn a_client_cannot_add_its_edit_to_the_change_of_another() {
     let scene = Scene::new();
     let node = scene.serving_node("node");
     node.told(&["zone", "publish", "edge", ORIGIN]);
-    let changes = node.told(&["changes"]);
+    let changes = node.told(&["change", "list"]);
     let id = changes.lines().find_map(|line| Some(line.split_once(", set ")?.1)).expect("a set");
     for (name, request) in [("one", format!("set:{id}")), ("two", format!("part:0:{id}"))] {
         node.told(&["record", "add", ORIGIN, name, "A", "192.0.2.7", "--request-id", &request]);
@@ -61,7 +61,7 @@ fn undo_does_not_skip_a_forgotten_member() {
     cluster.nodes[1].terminate();
     let node = &cluster.nodes[0];
     node.told(&["record", "add", ORIGIN, "app", "A", "192.0.2.7"]);
-    until("the member to be forgotten", || node.ctl(&["members", "forget", "node2"]).is_ok());
+    until("the member to be forgotten", || node.ctl(&["member", "remove", "node2"]).is_ok());
     let refused = node.ctl(&["undo"]);
     assert!(!refused.is_ok() && refused.said().contains("cannot be undone"), "{refused:?}");
     assert_eq!(address(node, "app.example.test"), "192.0.2.7");
@@ -90,7 +90,7 @@ fn a_group_that_has_rules_by_now_is_not_removed() {
     let scene = Scene::new();
     let node = scene.serving_node("node");
     node.told(&["group", "add", "kids", "192.0.2.17"]);
-    let changes = node.told(&["changes"]);
+    let changes = node.told(&["change", "list"]);
     node.told(&["block", "--group", "kids", "games.example"]);
     let refused = node.ctl(&["undo", changes.split(' ').next().expect("a number")]);
     assert!(refused.said().contains("the group kids has rules"), "{refused:?}");
@@ -101,7 +101,7 @@ fn a_group_that_has_rules_by_now_is_not_removed() {
 fn a_zone_that_arrives_with_an_edit_is_no_rival_for_its_serial() {
     let cluster = Cluster::start(2);
     cluster.nodes[1].terminate();
-    cluster.nodes[0].told(&["zone", "create", "new.test", "--ns", "ns.example.net."]);
+    cluster.nodes[0].told(&["zone", "add", "new.test", "--ns", "ns.example.net."]);
     cluster.nodes[0].told(&["record", "add", "new.test", "app", "A", "192.0.2.7"]);
     cluster.nodes[1].start();
     let [author, late] = &cluster.nodes[..] else { unreachable!("there are two") };

@@ -87,7 +87,7 @@ fn status_warns_while_the_parent_has_only_the_ds_record_of_another_key() {
     until("the first key", || node.get("/v1/signed")[0]["step"]["kind"] == "add_ds");
     let (right, wrong) = (word(&node.get("/v1/signed")[0]["ds"][0]), format!("1 13 2 {}", "AB".repeat(32)));
     for (ds, is_wrong) in [(wrong, true), (right, false)] {
-        node.run(&format!("record replace {ORIGIN} lab DS {ds} --view inside"));
+        node.run(&format!("record set {ORIGIN} lab DS {ds} --view inside"));
         assert_eq!(node.get("/v1/signed")[0]["parent"][0], ds);
         until("the status", || cluster.nodes[1].status().to_string().contains("only for other keys") == is_wrong);
         assert!(!node.http_as("", "GET", "/v1/status", "").body.contains(LAB));
@@ -125,7 +125,7 @@ fn status_warns_while_one_view_of_the_parent_has_only_the_ds_record_of_another_k
     let (right, wrong) = (word(&node.get("/v1/signed")[0]["ds"][0]), format!("1 13 2 {}", "AB".repeat(32)));
     node.run(&format!("record add {ORIGIN} lab DS {right}"));
     for (ds, is_wrong) in [(wrong, true), (right, false)] {
-        node.run(&format!("record replace {ORIGIN} lab DS {ds} --view inside"));
+        node.run(&format!("record set {ORIGIN} lab DS {ds} --view inside"));
         assert_eq!(node.get("/v1/signed")[0]["parent"][0], ds);
         until("the status", || node.status().to_string().contains("only for other keys") == is_wrong);
     }
@@ -144,7 +144,7 @@ fn a_ds_record_in_a_view_of_the_parent_does_not_complete_the_signing_of_a_base_z
     until("the first key", || node.get("/v1/signed")[0]["step"]["kind"] == "add_ds");
     let ds = word(&node.get("/v1/signed")[0]["ds"][0]);
     for (view, step) in [(" --view inside", "add_ds"), ("", "complete")] {
-        node.run(&format!("record replace {ORIGIN} lab DS {ds}{view}"));
+        node.run(&format!("record set {ORIGIN} lab DS {ds}{view}"));
         let report = &node.get("/v1/signed")[0];
         assert_eq!(report["parent"][0], ds);
         assert_eq!(report["step"]["kind"], step);

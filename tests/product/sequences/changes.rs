@@ -104,11 +104,10 @@ impl Run {
         let (mut after, is_predicted) = self.check_effect(observer, action, &expectation, &outcome, has_fault);
         self.note_state(node, &after);
         // The responses of the PowerDNS API have no place for a warning, and a saved file gets no response.
-        // `/v1/changes/undo` appends its warnings to its only string.
         // A warning about later deployments excuses nothing.
         let unrelated = "records that were added by hand";
-        let said = outcome.said.replace(&format!("warning: {unrelated}"), "").replace(&format!("; {unrelated}"), "");
-        let has_warned = said.contains("warning") || command.contains("/v1/changes/undo") && said.contains("; ");
+        let said = outcome.said.replace(&format!("warning: {unrelated}"), "");
+        let has_warned = said.contains("warning");
         if outcome.verdict == Verdict::Done && !has_warned && !command.contains(" /api/") && action.verb() != "save" {
             self.check_new_orphans(&expectation.law, &before, &after);
         }
@@ -193,7 +192,7 @@ impl Run {
             _ if self.has_diverged && verb.contains("undo") && outcome.said.contains("there is no device") => true,
             _ if !has_created => false,
             // The edits that were concurrent with the zone's removal.
-            _ if self.has_diverged && ["undo", "restore", "apply", "import"].iter().any(|it| verb.contains(it)) => true,
+            _ if self.has_diverged && ["undo", "apply", "import"].iter().any(|it| verb.contains(it)) => true,
             // A new machine lacks the history with the catalog properties.
             _ if self.replaced_at[action.node] > 0 && has_removed_property() => true,
             // The catalog properties of a redeployed zone. An undo must restore them itself.

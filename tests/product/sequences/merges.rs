@@ -112,7 +112,7 @@ impl Run {
             let has_deleted_it =
                 |it: &Change| it.removed.has_any("zone") && it.removed.table("record").eq(change.added.table("record"));
             let is_redeployed = change.verb == "apply" && self.changes[..index].iter().any(has_deleted_it);
-            let is_restore = (change.is_undo() || change.verb.contains("restore") || is_redeployed)
+            let is_restore = (change.is_undo() || is_redeployed)
                 && (["zone", "view", "catalog"].iter().any(|it| change.added.has_any(it))
                     || change.said.starts_with("rpz.: created"));
             let was_edited = |fact: &Fact| {

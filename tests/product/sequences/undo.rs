@@ -55,7 +55,7 @@ impl Run {
         self.entries(node, 10).first().and_then(|entry| entry["number"].as_u64())
     }
 
-    /// Replaces `$ID`, `$SET`, `$ZONE`, `$SERIAL`, `$ACTOR` and `$COUNT` by the values of the change that the remark "of
+    /// Replaces `$ID`, `$SET`, `$ZONE` and `$SERIAL` by the values of the change that the remark "of
     /// change -N" selects. Returns that change too. `None` if there is none.
     pub(super) fn fill_in_variables(&mut self, action: &Action<'_>) -> Option<(String, Option<usize>)> {
         if action.command.contains("$INCARNATION") {
@@ -91,19 +91,8 @@ impl Run {
             }
             return None;
         };
-        // An actor and a count identify a change of the configuration. Each zone counts its own edits.
-        if action.command.contains("$ACTOR") && !entry["serial"].is_null() {
-            return None;
-        }
         let mut command = action.command.to_owned();
-        for (variable, field) in [
-            ("$ID", "id"),
-            ("$SET", "set"),
-            ("$ZONE", "origin"),
-            ("$SERIAL", "serial"),
-            ("$ACTOR", "actor"),
-            ("$COUNT", "count"),
-        ] {
+        for (variable, field) in [("$ID", "id"), ("$SET", "set"), ("$ZONE", "origin"), ("$SERIAL", "serial")] {
             if command.contains(variable) && entry[field].is_null() {
                 return None;
             }
@@ -115,14 +104,12 @@ impl Run {
     /// The effects of an undo, if the action is one. After concurrent changes, the model does not predict them.
     pub(super) fn expect_undo(&self, action: &Action<'_>, command: &str, target: Option<usize>) -> Option<Expectation> {
         let (verb, mut any) = (action.verb(), Prediction::of(&self.states[action.node]));
-        if !["undo", "curl undo", "zone undo", "curl zone restore"].contains(&verb.as_str()) {
+        if !["undo", "curl undo", "zone undo"].contains(&verb.as_str()) {
             return None;
         }
         [OF_ZONE, POLICY, OTHER_TABLES].iter().for_each(|tables| any.leave_open(tables, ""));
         let newest = self.changes.iter().rposition(Change::has_effect);
-        let Some(index) =
-            target.or(newest).filter(|it| *it >= self.sequential && self.is_whole() && !verb.contains("restore"))
-        else {
+        let Some(index) = target.or(newest).filter(|it| *it >= self.sequential && self.is_whole()) else {
             return Some(Expectation { law: format!("law 3: {verb}"), predictions: vec![any], undoes: None });
         };
         let (change, later) = (&self.changes[index], &self.changes[index + 1..]);
@@ -149,10 +136,7 @@ impl Run {
         }
         let records = || change.added.table("record");
         let is_creation = change.added.has_any("zone") || !self.restored_overlays(index).is_empty();
-        if !is_creation
-            && records().any(is_reverted)
-            && !later.iter().any(|it| it.is_undo() || it.verb.contains("restore"))
-        {
+        if !is_creation && records().any(is_reverted) && !later.iter().any(|it| it.is_undo()) {
             return Some(Expectation {
                 law: format!("law 3: {verb} of a reverted change"),
                 predictions: Vec::new(),

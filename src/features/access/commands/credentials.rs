@@ -6,41 +6,18 @@ use serde::de::DeserializeOwned;
 use crate::access::CredentialKind;
 use crate::access::{AccessRule, ClientAction};
 use crate::admin::ApiCall;
-use crate::cli::{CommandFailure, ControlArgs, Exit, TextTable, ago, ask, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, TextTable, ago, ask, print};
 use crate::features::access::credentials::{
     CREDENTIALS, CredentialReport, CredentialsReport, LastUse, MadeBy, SilentMember,
 };
 use crate::host::wall_ms;
 use crate::transaction::Confirmation;
 
-/// The flags of a list whose JSON is older than authors and last uses.
-#[derive(clap::Args, Debug)]
-pub(crate) struct ListArgs {
-    #[command(flatten)]
-    pub(super) control: ControlArgs,
-    /// Print JSON instead of text
-    #[arg(long)]
-    pub(super) json: bool,
-    /// With --json: include the creator and the last use of each entry
-    #[arg(long, requires = "json")]
-    long: bool,
-}
-
 /// All that the cluster knows about the entries of one kind.
 pub(crate) fn find(args: &ControlArgs, kind: CredentialKind) -> Result<CredentialsReport, CommandFailure> {
     let mut report = args.ask(CREDENTIALS)?;
     report.credentials.retain(|entry| entry.kind == kind);
     Ok(report)
-}
-
-impl ListArgs {
-    /// Prints the long JSON if that is wanted. Returns whether it was.
-    pub(super) fn print_long(&self, kind: CredentialKind) -> Result<bool, CommandFailure> {
-        if self.long {
-            print_json(&find(&self.control, kind)?)?;
-        }
-        Ok(self.long)
-    }
 }
 
 /// A table of entries with these columns, then the creation and the last use of each. The first column has the

@@ -1,6 +1,6 @@
 //! `grapevine access`: what clients may do with the zones.
 
-use super::credentials::{self, ListArgs, revoke, unknown};
+use super::credentials::{self, revoke, unknown};
 use crate::access::{CredentialKind, RefusalReason, RefusedAttempts};
 use crate::cli::{CommandFailure, ControlArgs, Exit, OutputArgs, ago, ask, print, print_json, warn, warn_of_missing};
 use crate::features::access::credentials::{REFUSED, RefusedOn};
@@ -17,7 +17,7 @@ pub(crate) enum AccessCommand {
     /// Removes a rule
     Remove(RuleArgs),
     /// Lists the rules, with their creator and last use
-    List(ListArgs),
+    List(OutputArgs),
     /// Lists refused clients, each with the command that would allow it
     Refused(OutputArgs),
 }
@@ -75,12 +75,9 @@ pub(crate) fn run(command: &AccessCommand) -> Result<Exit, CommandFailure> {
     Ok(Exit::Ok)
 }
 
-fn list(args: &ListArgs) -> Result<(), CommandFailure> {
-    if args.print_long(CredentialKind::Rule)? {
-        return Ok(());
-    }
+fn list(args: &OutputArgs) -> Result<(), CommandFailure> {
     let rules = args.control.ask(RULES)?;
-    if args.json {
+    if args.json.json {
         return print_json(&rules);
     }
     if rules.is_empty() {

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use super::credentials::{self, ListArgs, revoke};
+use super::credentials::{self, revoke};
 use crate::access::CredentialKind;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json, warn_of_missing};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ask, print, print_json, warn_of_missing};
 use crate::features::access::handlers::{ADD_TSIG_KEYS, AddKeys, REMOVE_TSIG_KEY, SharedKey, TSIG_KEYS};
 use crate::files::MAX_FILE_BYTES;
 use crate::named_conf::read_keys;
@@ -18,7 +18,7 @@ pub(crate) enum TsigCommand {
     /// Generates a key, or imports existing keys
     Add(TsigAddArgs),
     /// Lists the keys with their creator and last use, without secrets
-    List(ListArgs),
+    List(OutputArgs),
     /// Prints a key with its secret, for use in other programs
     Show(TsigShowArgs),
     /// Removes a key; its access rules stay, and apply to a new key of that name
@@ -107,12 +107,9 @@ fn add(args: &TsigAddArgs) -> Result<Exit, CommandFailure> {
     Ok(exit)
 }
 
-fn list(args: &ListArgs) -> Result<Exit, CommandFailure> {
-    if args.print_long(CredentialKind::Key)? {
-        return Ok(Exit::Ok);
-    }
+fn list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let keys = args.control.ask(TSIG_KEYS)?;
-    if args.json {
+    if args.json.json {
         let names: Vec<_> = keys.iter().map(|key| (key.name.to_string(), key.algorithm.clone())).collect();
         print_json(&names)?;
     } else if keys.is_empty() {

@@ -164,7 +164,7 @@ fn list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
         print("no lists; add one with `grapevine blocklist add NAME URL`\n")?;
     } else {
         print(&render(&lists, wall_ms()))?;
-        print(if active_pauses.is_some_and(|it| it.is_empty()) { "" } else { &pauses })?;
+        print(if active_pauses.is_empty() { "" } else { &pauses })?;
     }
     let told = |record: &IgnoredRecord| format!("{}: {}\n", record.record, record.why);
     if !ignored.is_empty() {

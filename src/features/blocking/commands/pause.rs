@@ -43,8 +43,7 @@ pub(crate) fn run(args: &PauseArgs) -> Result<Exit, CommandFailure> {
         let report = read(&client)?;
         group.map(|group| known_group(&report, &group)).transpose()?;
         if args.output.json.json {
-            let too_old = || CommandFailure::say(Exit::Refused, "this node is too old for `pause --json`; upgrade it");
-            print_json(&report.active_pauses.ok_or_else(too_old)?)?;
+            print_json(&report.active_pauses)?;
         } else {
             print(&report.pauses)?;
         }

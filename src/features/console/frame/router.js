@@ -22,13 +22,6 @@ import { may } from "./roles.js";
 export const PAGES = JSON.parse(byId("pages").textContent || "[]");
 /** The pages that the user can use. */
 export const ownPages = () => PAGES.filter((it) => may.openPage(it.name));
-/** The names in the URLs of earlier releases. */
-const FORMER_NAMES = new Map([
-  ["", "dashboard"],
-  ["main", "dashboard"],
-  ["now", "dashboard"],
-  ["changes", "history"],
-]);
 
 export const current = {
   name: "",
@@ -62,7 +55,7 @@ export function closePage() {
 export async function openPage() {
   const [place, params] = location.hash.slice(1).split("?");
   const [first, path = ""] = place.split("/").map(decoded);
-  const name = FORMER_NAMES.get(first) ?? first;
+  const name = first && first !== "main" ? first : "dashboard";
   const own = ++navigation;
   const script = PAGES.some((it) => it.name === name)
     ? await loadPage(name).catch(() => messagePage("Page not loaded", "Check the connection, and reload the console."))

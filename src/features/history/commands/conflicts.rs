@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 use super::blame::origin_of;
 use super::log::{by, moment};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, with_current_name};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg};
 use crate::cluster::{ContestedReport, StatedValue};
 use crate::features::history::conflicts::{CONFLICTS, DROP_INCARNATION};
 use crate::features::history::reports::{ConflictsReport, IncarnationReport, ShadowedReport, ZoneConflictsReport};
@@ -85,7 +85,7 @@ fn write_zone(zone: &ZoneConflictsReport, text: &mut String) -> std::fmt::Result
             writeln!(text, "  not served: incarnation {}", describe(other))?;
             writeln!(text, "    to see it and take records from it:  {}", other.show)?;
             if let Some(drop) = &other.drop {
-                writeln!(text, "    to resolve the conflict, remove it:  {}", with_current_name(drop))?;
+                writeln!(text, "    to resolve the conflict, remove it:  {drop}")?;
             }
         }
     }
@@ -102,7 +102,7 @@ fn write_shadowed(zone: &ZoneConflictsReport, shadowed: &ShadowedReport, text: &
     }
     for (what, commands) in [("to keep it so", &shadowed.keep), ("to serve it instead", &shadowed.restore)] {
         for command in commands {
-            writeln!(text, "  {what}:  {}", with_current_name(command))?;
+            writeln!(text, "  {what}:  {command}")?;
         }
     }
     Ok(())
@@ -113,10 +113,10 @@ fn write_contested(zone: &ZoneConflictsReport, contested: &ContestedReport, text
     writeln!(text, "{}: {} has conflicting concurrent edits", zone.origin, contested.rrset)?;
     for StatedValue { records, written_ms, edit, keep } in &contested.values {
         writeln!(text, "  {}:\n    {}", edited_by(edit.as_ref(), *written_ms), side(records))?;
-        writeln!(text, "    to keep only this:  {}", with_current_name(keep))?;
+        writeln!(text, "    to keep only this:  {keep}")?;
     }
     writeln!(text, "  served now:\n    {}", side(&contested.served))?;
-    writeln!(text, "    to keep it so:  {}", with_current_name(&contested.keep))
+    writeln!(text, "    to keep it so:  {}", contested.keep)
 }
 
 fn describe(report: &IncarnationReport) -> String {

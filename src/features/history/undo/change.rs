@@ -33,10 +33,6 @@ pub(super) enum Selector {
     Id(String),
     /// The newest set with this id.
     Set(String),
-    /// By an edit of the catalog: its actor in hexadecimal digits, and its sequence number.
-    CatalogEdit(String, u64),
-    /// The last deletion of a zone.
-    Deletion(Name),
 }
 
 /// Everything that one command changed, as far as this node's history has it.
@@ -138,9 +134,6 @@ impl RecordedChange {
 
 fn not_found(selector: &Selector) -> ApiError {
     let message = match selector {
-        Selector::Deletion(zone) => {
-            format!("this node has not seen the deletion of a zone {zone}; another node may have")
-        }
         Selector::Set(id) => format!("there is no such change set in the history of this node: {id:?}"),
         _ => {
             "there is no such change in the history of this node; `grapevine change list` lists what it has".to_owned()
@@ -174,23 +167,13 @@ impl HistoryFeature {
 
     /// One entry of the selected change.
     async fn find_entry(&self, selector: &Selector) -> Result<HistoryEntry, ApiError> {
-        let (may_be_by_user, catalog) = (self.user_change_test(), catalog_name());
-        let (zone, older_than) = match selector {
-            Selector::Number(number) => (None, number.checked_add(1)),
-            Selector::CatalogEdit(..) => (Some(&catalog), None),
-            Selector::Deletion(zone) => (Some(zone), None),
-            Selector::Newest | Selector::Id(_) | Selector::Set(_) => (None, None),
-        };
-        let found = self.cluster.search_history(zone, older_than, |number, entry| match selector {
+        let may_be_by_user = self.user_change_test();
+        let older_than = if let Selector::Number(number) = selector { number.checked_add(1) } else { None };
+        let found = self.cluster.search_history(None, older_than, |number, entry| match selector {
             Selector::Newest => may_be_by_user(&entry).then_some(Some(entry)),
             Selector::Number(wanted) => Some((number == *wanted).then_some(entry)),
             Selector::Id(id) => (entry.change_id().as_ref() == Some(id)).then_some(Some(entry)),
             Selector::Set(id) => (entry.cause.made()?.source.set() == Some(id)).then_some(Some(entry)),
-            Selector::CatalogEdit(actor, count) => {
-                let by = entry.cause.made().map(by)?;
-                (by.actor == *actor && by.count == *count).then_some(Some(entry))
-            }
-            Selector::Deletion(_) => Some(matches!(entry.cause, Cause::Deleted(_)).then_some(entry)),
         });
         found.await?.flatten().ok_or_else(|| not_found(selector))
     }

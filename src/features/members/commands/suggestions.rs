@@ -4,10 +4,6 @@ use std::io::{BufRead, Write};
 
 use anyhow::anyhow;
 
-/// The keys of earlier releases, which keep working, with the current ones.
-const FORMER_KEYS: [(&str, &str); 4] =
-    [("clients", "virtual-ip"), ("page", "console"), ("person", "user"), ("queries", "query-log")];
-
 /// A value that a user can change.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Suggestion {
@@ -55,8 +51,7 @@ fn render(suggestions: &[Suggestion]) -> String {
 /// Executes a line such as `name=ns2`.
 fn change(suggestions: &mut [Suggestion], line: &str) -> anyhow::Result<()> {
     let (key, value) = line.split_once('=').unwrap_or((line, ""));
-    let key = FORMER_KEYS.iter().find(|(former, _)| *former == key.trim()).map_or(key.trim(), |(_, current)| current);
-    let found = suggestions.iter_mut().find(|suggestion| suggestion.key == key && line.contains('='));
+    let found = suggestions.iter_mut().find(|suggestion| suggestion.key == key.trim() && line.contains('='));
     found.ok_or_else(|| anyhow!("{line:?} changes no line: write it as `name=VALUE`"))?.value = value.trim().to_owned();
     Ok(())
 }

@@ -155,11 +155,11 @@ fn attention(status: &Status, now_ms: u64, all: bool) -> String {
         hidden += count - shown;
         ..shown
     };
-    if !overview.notices.is_empty() {
+    if !overview.problems.is_empty() {
         text.push('\n');
     }
-    for notice in &overview.notices[shown(overview.notices.len(), MAX_NOTICES)] {
-        text.push_str(&wrap(notice, "  ").replacen("  ", "- ", 1));
+    for notice in &overview.problems[shown(overview.problems.len(), MAX_NOTICES)] {
+        text.push_str(&wrap(&notice.text, "  ").replacen("  ", "- ", 1));
     }
     let files: Vec<HeldOn> = status.held.iter().chain(&status.held_elsewhere).cloned().collect();
     text.push_str(&held::render(&files[shown(files.len(), MAX_HELD)], now_ms));

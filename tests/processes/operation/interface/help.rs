@@ -10,8 +10,6 @@ use crate::support::harness::*;
 pub(crate) struct Commands {
     flags: BTreeMap<String, BTreeSet<String>>,
     items: Vec<String>,
-    /// The former names of commands and nouns.
-    former: BTreeSet<String>,
     values: BTreeMap<String, Vec<CommandValue>>,
 }
 
@@ -44,15 +42,9 @@ impl Commands {
         self.flags.get(command).is_some_and(|flags| flags.contains(flag))
     }
 
-    /// The commands with the values that they take, each once, under its current name.
+    /// The commands with the values that they take.
     pub(crate) fn with_values(&self) -> impl Iterator<Item = (&str, &[CommandValue])> {
-        let is_former = |name: &str| {
-            self.former.contains(name) || name.split_once(' ').is_some_and(|(noun, _)| self.former.contains(noun))
-        };
-        self.values
-            .iter()
-            .filter(move |(name, _)| !is_former(name))
-            .map(|(name, values)| (name.as_str(), values.as_slice()))
+        self.values.iter().map(|(name, values)| (name.as_str(), values.as_slice()))
     }
 
     /// The commands that can print JSON.
@@ -117,19 +109,8 @@ impl Commands {
         }
         self.values.insert(name.to_owned(), values);
         let below = entries(help, "Commands", 2, |_| true);
-        // The help hides the former names, so they come from the command reference.
-        let page = include_str!("../../../../docs/reference/commands.md");
-        let rows = page.lines().skip_while(|line| *line != "## Former names");
-        let former = rows.filter_map(|line| Some(line.strip_prefix("| `")?.split_once('`')?.0));
-        let former = former.map(|path| (path, path.rsplit_once(' ').unwrap_or(("", path))));
-        let former = Vec::from_iter(former.filter(|(_, (noun, _))| *noun == name));
-        self.former.extend(former.iter().map(|(path, _)| (*path).to_owned()));
         let words = below.iter().filter_map(|entry| entry.split_whitespace().next());
-        words
-            .filter(|word| *word != "help")
-            .chain(former.iter().map(|(_, (_, word))| *word))
-            .map(ToOwned::to_owned)
-            .collect()
+        words.filter(|word| *word != "help").map(ToOwned::to_owned).collect()
     }
 }
 

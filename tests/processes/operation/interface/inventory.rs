@@ -69,9 +69,9 @@ pub(super) fn take<'a>(promised: impl Iterator<Item = &'a String>) -> Inventory 
     Inventory::of(lines)
 }
 
-/// The settings with their types. `config` prints those without a value as comments.
+/// The settings with their types. `local-config show` prints those without a value as comments.
 fn settings(worked: &Worked, lines: &mut Vec<String>) {
-    let config: Value = serde_json::from_str(&worked.told(&["config", "--json"])).expect("JSON");
+    let config: Value = serde_json::from_str(&worked.told(&["local-config", "show", "--json"])).expect("JSON");
     let mut tables = vec![(String::new(), &config)];
     while let Some((path, value)) = tables.pop() {
         match value.as_object() {
@@ -83,7 +83,7 @@ fn settings(worked: &Worked, lines: &mut Vec<String>) {
         }
     }
     let mut table = String::new();
-    for line in worked.told(&["config"]).lines() {
+    for line in worked.told(&["local-config", "show"]).lines() {
         if let Some(name) = line.strip_prefix('[').and_then(|line| line.strip_suffix(']')) {
             table = format!("{name}.");
         } else if let Some((key, _)) = line.strip_prefix("# ").and_then(|line| line.split_once(" =  # not set")) {

@@ -62,7 +62,7 @@ impl Worked {
         let node = serve.stdout(log.try_clone().expect("a file")).stderr(log).spawn().expect("the program starts");
         let node = RefCell::new(Some(Ending(node)));
         let mut worked = Worked { items: BTreeSet::new(), scene, node, http, dns, token: String::new() };
-        until("the node to have its zones", || worked.run(&["zones", "held.example"], "").0 == 0);
+        until("the node to have its zones", || worked.run(&["zone", "list", "held.example"], "").0 == 0);
         let mut work = Work { worked: &worked, commands, kinds: BTreeMap::new(), items: BTreeSet::new() };
         work.with_files_and_keys();
         work.with_records();
@@ -226,9 +226,9 @@ impl Work<'_> {
 
     fn with_files_and_keys(&mut self) {
         self.uses("version", &[]);
-        self.uses("config", &[]);
-        self.ends("keygen", "keygen", &["other.key"]);
-        self.ends("keygen, the file exists", "keygen", &["other.key"]);
+        self.uses("local-config show", &[]);
+        self.ends("key generate", "key generate", &["other.key"]);
+        self.ends("key generate, the file exists", "key generate", &["other.key"]);
         write(&self.worked.scene, "wrong.example.zone", "@ SOA ns1 hostmaster 1 2 3 4\nwww A 192.0.2.300\n");
         self.ends("zone check, right", "zone check", &["zones/corp.example.zone"]);
         self.ends("zone check, wrong", "zone check", &["wrong.example.zone"]);
@@ -252,15 +252,15 @@ impl Work<'_> {
         self.ends("record add, repeated", "record add", &add);
         self.ends("record add, wrong data", "record add", &[zone, "new A 192.0.2.300"]);
         self.ends("record add, no such zone", "record add", &["none.example", "new A 192.0.2.3"]);
-        self.uses("record replace", &[zone, "new", "A", "192.0.2.8", "192.0.2.9"]);
-        self.uses("record delete", &[zone, "new", "A", "192.0.2.8", "--dry-run"]);
+        self.uses("record set", &[zone, "new", "A", "192.0.2.8", "192.0.2.9"]);
+        self.uses("record remove", &[zone, "new", "A", "192.0.2.8", "--dry-run"]);
         self.run("record batch", &[zone, "-"], "add b A 192.0.2.4\ndelete new A\n");
         self.uses("record list", &[zone]);
-        self.uses("zones", &[]);
-        self.uses("zones", &[zone]);
-        self.ends("zones, no such zone", "zones", &["none.example"]);
         self.uses("zone list", &[]);
-        self.uses("zone create", &["made.example"]);
+        self.uses("zone list", &[zone]);
+        self.ends("zone list, no such zone", "zone list", &["none.example"]);
+        self.uses("zone list", &[]);
+        self.uses("zone add", &["made.example"]);
         self.uses("zone show", &[zone]);
         self.uses("zone blame", &[zone]);
         self.uses("zone log", &[zone]);
@@ -295,8 +295,8 @@ impl Work<'_> {
         self.ends("zone wait, held file", "zone wait", &["held.example", "--converged", "--timeout", "5s"]);
         self.ends("zone reject", "zone reject", &["held.example"]);
         self.ends("zone approve", "zone approve", &["lost.example", "--yes"]);
-        self.ends("zone delete", "zone delete", &["spare.example", "--yes"]);
-        self.ends("zone delete, no such zone", "zone delete", &["none.example", "--yes"]);
+        self.ends("zone remove", "zone remove", &["spare.example", "--yes"]);
+        self.ends("zone remove, no such zone", "zone remove", &["none.example", "--yes"]);
     }
 
     fn with_settings(&mut self, upstream: SocketAddr) {
@@ -316,7 +316,7 @@ impl Work<'_> {
         for name in ["outside.example.org", "www.corp.example"] {
             dig(self.worked.dns, &["+rec", name, "A"]);
         }
-        self.uses("upstreams", &[]);
+        self.uses("upstream list", &[]);
         self.uses("upstream accept-unsigned", &[]);
         self.uses("nta add", &["broken.example.org"]);
         self.uses("nta list", &[]);
@@ -332,18 +332,18 @@ impl Work<'_> {
         self.uses("zone mirror", &[]);
         self.uses("zone catalog", &["catalog.example"]);
         self.uses("zone adopt", &["signed.example", "--yes"]);
-        self.ends("zone drop, no such incarnation", "zone drop", &["corp.example", "00"]);
+        self.ends("zone incarnation remove, no such incarnation", "zone incarnation remove", &["corp.example", "00"]);
     }
 
     fn with_the_cluster(&mut self) {
-        self.uses("conflicts", &[]);
-        self.uses("members", &[]);
-        self.ends("members forget, no such member", "members forget", &["nobody"]);
+        self.uses("conflict list", &[]);
+        self.uses("member list", &[]);
+        self.ends("member remove, no such member", "member remove", &["nobody"]);
         self.ends("backup", "backup", &["backup"]);
         self.uses("restore", &["backup", "--list"]);
         self.ends("restore", "restore", &["backup", "--data", "restored"]);
         self.ends("restore, not empty", "restore", &["backup", "--data", "restored"]);
-        self.ends("keys rotate", "keys rotate", &[]);
+        self.ends("key rotate", "key rotate", &[]);
         self.uses("metrics", &[]);
         self.uses("status", &[]);
     }

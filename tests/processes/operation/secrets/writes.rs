@@ -80,10 +80,7 @@ pub(super) fn hostile(planted: &Planted, scope: &str, (method, route): (&str, &s
         ("POST", "zones/{origin}/undo") => in_each(&|serial| format!("serial={serial}&dry_run"), Value::Null),
         ("POST", "zones/{origin}/drop") => in_each(&|_| "incarnation=0".to_owned(), Value::Null),
         ("POST", "zones/{origin}/approve") => vec![at("including.test", Value::Null), at(CATALOG, Value::Null)],
-        (
-            "POST",
-            "zones/{origin}/delete" | "zones/{origin}/restore" | "zones/{origin}/reject" | "zones/{id}/cryptokeys",
-        )
+        ("POST", "zones/{origin}/delete" | "zones/{origin}/reject" | "zones/{id}/cryptokeys")
         | ("PUT", "zones/{id}/notify" | "zones/{id}/rectify")
         | ("DELETE", "zones/{id}") => harmless(),
         ("POST", "zones/{origin}/block" | "zones/{origin}/allow" | "zones/{origin}/unblock") => {
@@ -107,7 +104,6 @@ pub(super) fn hostile(planted: &Planted, scope: &str, (method, route): (&str, &s
                 .map(|zone| (path(zone), json!({"kind": "ALLOW-AXFR-FROM", "metadata": ["0.0.0.0/0"]})))
                 .into()
         }
-        ("POST", "sets/{id}/undo") => vec![at("none", Value::Null)],
         ("POST", "blocklists") => {
             let pages = planted.pages.iter().enumerate().map(|(at, page)| (format!("page{at}"), page));
             here(lists().chain(pages).map(|(name, source)| json!({"name": name, "source": source})).collect())

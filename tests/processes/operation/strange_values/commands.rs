@@ -25,8 +25,7 @@ const MOST_SECONDS: &str = "100";
 pub(super) fn try_all(node: &Node, values: &Values, rng: &mut StdRng) -> Vec<String> {
     let (commands, control) = (Commands::read(), text(&node.data));
     for origin in &values.origins {
-        let create =
-            ["zone", "create", "--ns=ns.test", "--contact=hostmaster@test", "--control", control, "--", origin];
+        let create = ["zone", "add", "--ns=ns.test", "--contact=hostmaster@test", "--control", control, "--", origin];
         let created = run(PROGRAM, &create);
         assert!(created.status.success(), "{}", said(&created));
     }

@@ -103,7 +103,7 @@ fn a_certificate_that_is_not_yet_valid_needs_the_right_name_and_issuer_and_none_
         tree.set_clock(clock);
         let node = tree.node(name, &format!("tls://{}#{host}", tree.tls), authority);
         assert!(ask(&node, "www.ntp.").records.is_empty(), "{name}");
-        until(problem, || node.told(&["upstreams"]).contains(problem));
+        until(problem, || node.told(&["upstream", "list"]).contains(problem));
     }
 }
 

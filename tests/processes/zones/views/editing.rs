@@ -90,7 +90,7 @@ fn records_that_could_not_be_served_are_refused_or_reported() {
     assert!(!command(&node, "zone list").contains('@'));
     command(&node, "record add example.test www A 10.0.0.1 --view inside\nzone remove example.test");
     expect(node.dns, INSIDE, WWW, "");
-    assert!(node.status()["overview"]["notices"].to_string().contains("example.test.@inside. are not served"));
+    assert!(node.status()["overview"]["problems"].to_string().contains("example.test.@inside. are not served"));
 }
 
 #[test]
@@ -155,7 +155,7 @@ fn edits_that_break_a_view_are_reported() {
     ] {
         let output = said(&node.ctl(&Vec::from_iter(edit.split(' ').chain(["--view", "inside", "--yes"]))));
         assert!(output.contains(warning), "{output}");
-        until(warning, || node.status()["overview"]["notices"].to_string().contains(warning));
+        until(warning, || node.status()["overview"]["problems"].to_string().contains(warning));
     }
 }
 
