@@ -140,7 +140,7 @@ pub struct Deleted {
     pub serial: u32,
     /// Whether this node still serves it, because its disk is failing.
     pub still_served: bool,
-    /// The command that restores it, on any node. `null` from older nodes.
+    /// The command that restores it, on any node.
     #[serde(default)]
     pub restore: Option<String>,
     /// Why validating resolvers may fail to resolve its names now.
@@ -225,7 +225,4 @@ pub struct HealthReport {
     /// How far its clock is ahead of this node's, in milliseconds.
     #[serde(default)]
     pub clock_offset_ms: Option<i64>,
-    /// The features that it announces to nodes of release 0.1.0.
-    #[serde(default)]
-    pub capabilities: Vec<String>,
 }

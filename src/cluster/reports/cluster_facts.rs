@@ -34,11 +34,7 @@ impl ClusterFacts {
     }
 
     pub(super) fn add(&mut self, node: &str, report: Arc<NodeReport>) -> &mut HealthReport {
-        let health = HealthReport {
-            health: health_of(&report),
-            capabilities: report.capabilities.clone(),
-            ..HealthReport::default()
-        };
+        let health = HealthReport { health: health_of(&report), ..HealthReport::default() };
         self.reports.insert(node.to_owned(), report);
         self.health.entry(node.to_owned()).or_insert(health)
     }

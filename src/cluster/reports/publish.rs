@@ -10,7 +10,7 @@ use crate::host::wall_ms;
 use crate::node::{Event, Node, NodeCondition};
 use crate::pace::next_poll;
 use crate::ports::inspect;
-use crate::report::{CAPABILITIES, DiskFault, NodeDetails, NodeReport};
+use crate::report::{DiskFault, NodeDetails, NodeReport};
 
 /// How often the facts without a notification are read, such as the state of upstreams.
 const POLL: Duration = Duration::from_millis(500);
@@ -64,7 +64,7 @@ impl Reports {
         let mut report = NodeReport {
             site: self.own_report.site.clone(),
             release: self.process.version.clone(),
-            capabilities: CAPABILITIES.map(str::to_owned).to_vec(),
+            capabilities: Vec::new(),
             started_ms: self.process.started_ms,
             ..NodeReport::default()
         };

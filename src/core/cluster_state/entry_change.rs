@@ -9,7 +9,7 @@ use crate::replica::{NoteKind, catalog_notes_of, change_catalog_notes};
 use crate::secondary::MirroredZone;
 use crate::settings::{ClusterSetting, ListEdit};
 use crate::tables::{
-    Author, ChangeRefused, DeletedZone, Deletion, Format, Kind, MissedChange, RowChange, RowDelta, RowId, TableDraft,
+    Author, ChangeRefused, DeletedZone, Deletion, Kind, MissedChange, RowChange, RowDelta, RowId, TableDraft,
     TableError, Tables, Trouble,
 };
 use crate::users::{Logout, Token, User, UserScope};
@@ -166,8 +166,6 @@ pub struct EntryDraft<'z> {
     pub(crate) rows: TableDraft,
     views: ViewDraft,
     local: LocalDraft,
-    /// The size of the edit if no change has an effect.
-    idle_size: usize,
     observed: Vec<Change>,
     /// The former secondary zones. The notes about their primaries are removed in one pass.
     unfollowed: BTreeSet<Name>,
@@ -175,13 +173,11 @@ pub struct EntryDraft<'z> {
 }
 
 impl EntryDraft<'_> {
-    /// Begins with the tables of these zones. The first change also writes the [`Format`] marker.
+    /// Begins with the tables of these zones.
     pub fn new(zones: &ZoneSet, tables: Tables, author: Author) -> EntryDraft<'_> {
-        let mut rows = TableDraft::new(tables, author);
-        // This fails only if a later release has written it.
-        let _ = rows.change(&RowChange::put(&Format {}));
+        let rows = TableDraft::new(tables, author);
         let (views, local, observed, unfollowed, notes) = Default::default();
-        EntryDraft { zones, idle_size: rows.size(), rows, views, local, observed, unfollowed, notes }
+        EntryDraft { zones, rows, views, local, observed, unfollowed, notes }
     }
 
     /// Makes a change.
@@ -270,10 +266,8 @@ impl EntryDraft<'_> {
             let remove = catalog_notes_of(self.zones, kind, |zone| self.unfollowed.contains(zone));
             self.observed.extend(change_catalog_notes(kind, &remove, &[]));
         }
-        let EntryDraft { rows, idle_size, mut observed, mut notes, .. } = self;
-        if rows.size() != idle_size {
-            observed.extend(rows.finish());
-        }
+        let EntryDraft { rows, mut observed, mut notes, .. } = self;
+        observed.extend(rows.finish());
         notes.retain(|note| !note.is_empty());
         Ok((observed, notes.join(", ")))
     }

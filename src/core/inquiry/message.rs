@@ -82,7 +82,7 @@ pub enum Inquiry {
     },
     /// Retired.
     OtherMachines,
-    /// The member's [capabilities](crate::report::CAPABILITIES).
+    /// Retired.
     Abilities,
     /// When the member last accepted each token, key and rule.
     CredentialUses,
@@ -92,7 +92,7 @@ pub enum Inquiry {
     Devices,
     /// Devices that the asking member has just seen.
     SeenDevices(Vec<Sighting>),
-    /// The queries that the member has kept.
+    /// Retired.
     Queries(QuerySearch),
     /// The member's statistics of the queries that such a search would find, without its limit.
     Figures(QuerySearch),
@@ -193,7 +193,7 @@ pub enum Reply {
     Service(ServiceReport),
     /// The machines outside the cluster that have an address of the member.
     OtherMachines(Vec<OtherMachine>),
-    /// Its abilities.
+    /// Retired.
     Abilities(Vec<String>),
     /// The last use of each token, key and rule.
     CredentialUses(Vec<CredentialUse>),
@@ -208,7 +208,7 @@ pub enum Reply {
     },
     /// It has noted the devices.
     SeenDevices,
-    /// The queries.
+    /// Retired.
     Queries(FoundQueries),
     /// The statistics, encoded by `queries::NodeFigures`.
     Figures(#[serde(with = "serde_bytes")] Vec<u8>),

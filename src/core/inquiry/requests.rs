@@ -14,7 +14,7 @@ use crate::access::{CredentialUse, RefusedAttempts, Removal, Revocations};
 use crate::blocking::ListState;
 use crate::devices::Sighting;
 use crate::encryption::KeyChange;
-use crate::querylog::{FoundQueries, QuerySearch};
+use crate::querylog::QuerySearch;
 use crate::report::{NodeReport, NodeVitals, OwnAnswer};
 use crate::resolution::{OutsideQuestion, SharedAnswer};
 use crate::secondary::MirrorState;
@@ -87,7 +87,8 @@ macro_rules! requests {
                 match self {
                     Inquiry::Named(name, _) => name,
                     $(Inquiry::$($inquiry)* => stringify!($name),)*
-                    Inquiry::Resolve(_) | Inquiry::Health | Inquiry::OtherMachines | Inquiry::Routers => "retired",
+                    Inquiry::Resolve(_) | Inquiry::Health | Inquiry::OtherMachines | Inquiry::Routers
+                    | Inquiry::Abilities | Inquiry::Queries(_) => "retired",
                 }
             }
         }
@@ -174,19 +175,13 @@ requests! {
     /// The state of each service address.
     struct ServiceStates -> ServiceReport:
         [Service] => [Service(it)] it;
-    /// A node of cluster level 7 requests the capabilities of a member whose report it lacks.
-    struct Capabilities -> Vec<String>:
-        [Abilities] => [Abilities(it)] it;
     /// The last use of each credential.
     struct LastUses -> Vec<CredentialUse>:
         [CredentialUses] => [CredentialUses(it)] it;
     /// Lists the refused clients.
     struct ListRefusals -> Vec<RefusedAttempts>:
         [RefusedAttempts] => [RefusedAttempts(it)] it;
-    /// Searches the member's query log.
-    struct SearchQueries(it: QuerySearch) -> FoundQueries:
-        [Queries(it)] => [Queries(it)] it;
-    /// The encoded statistics of the queries that match a search.
+    /// The encoded statistics of the queries that match a search. Nodes of release 0.2.0 request them until a level is stored.
     struct QueryStatistics(it: QuerySearch) -> Vec<u8>:
         [Figures(it)] => [Figures(it)] it;
     /// Counts the recent failed logins of a client and of a user.

@@ -4,15 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::table::{DEFAULT_TTL, LocalDomain, LocalRecord, LocalStatement};
 use crate::master::{MAX_TTL, rdata_to_text};
-use crate::tables::{ClusterLevel, Kind, RowChange, RowDelta, Tables, Trouble};
+use crate::tables::{Kind, RowChange, RowDelta, Tables, Trouble};
 use crate::zone::{Change, Name, RecordKey, RecordType, ViewName};
 
 /// The most bytes in the records of one name, so that each RRset fits into a response.
 const MAX_NAME_BYTES: usize = 60_000;
 /// The bytes of a record in a response, besides its rdata.
 const RECORD_HEADER: usize = 12;
-/// The first cluster level whose nodes know the table of statements.
-const STATEMENT_LEVEL: u8 = 8;
 
 /// One atomic edit.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -206,8 +204,7 @@ fn statements(
         }
         let is_needed = before != after || tables.has_trouble::<LocalStatement>(&rrset, Trouble::Conflict);
         let records = blake3::hash(Vec::from_iter(after).join("\n").as_bytes()).to_hex()[..16].to_owned();
-        (is_needed && ClusterLevel::of(tables) >= Some(STATEMENT_LEVEL))
-            .then(|| RowChange::put(&LocalStatement { rrset, records }))
+        is_needed.then(|| RowChange::put(&LocalStatement { rrset, records }))
     };
     types.into_iter().filter_map(change).collect()
 }

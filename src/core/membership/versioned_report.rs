@@ -36,8 +36,7 @@ impl VersionedReport {
         let decode = || {
             let body = Some(&self.body).filter(|body| body.len() <= MAX_REPORT)?;
             let (mut report, used) = decode_datagram_prefix::<NodeReport>(body).ok()?;
-            // Release e8373fd does not append it.
-            report.readiness = decode_datagram_prefix(&body[used..]).map(|(state, _)| state).unwrap_or_default();
+            report.readiness = decode_datagram_prefix(&body[used..]).ok()?.0;
             report.is_valid().then(|| Arc::new(report))
         };
         self.content.get_or_init(decode).as_ref()

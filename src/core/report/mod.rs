@@ -6,4 +6,4 @@ mod node_report;
 
 pub use disk_fault::{DiskFault, WriteFailure};
 pub use health::{MemberHealth, OwnAnswer};
-pub use node_report::{CAPABILITIES, DEFAULT_SITE, NodeDetails, NodeReport, NodeVitals};
+pub use node_report::{DEFAULT_SITE, NodeDetails, NodeReport, NodeVitals};

@@ -15,22 +15,7 @@ use crate::working_copy::HeldFile;
 /// The site of all nodes without the setting `site`.
 pub const DEFAULT_SITE: &str = "default";
 
-/// The features that nodes of release e8373fd use only with members that list them. This release decides by the cluster level.
-pub const CAPABILITIES: [&str; 11] = [
-    "sealed-urls",
-    "several-records",
-    "aliases",
-    "signing",
-    "whole-changes",
-    "observations",
-    "local-names",
-    "resolver-rules",
-    "views",
-    "logged-addresses",
-    "name-sets",
-];
-
-/// The maximum length of a site, a release or a capability.
+/// The maximum length of a site or a release.
 const MAX_WORD: usize = 63;
 
 /// A node's report about itself. Later releases may append fields.
@@ -40,7 +25,7 @@ pub struct NodeReport {
     pub site: String,
     /// Its software version.
     pub release: String,
-    /// See [`CAPABILITIES`].
+    /// Retired, and empty. It keeps its place in the encoding.
     pub capabilities: Vec<String>,
     /// The start of its process, in milliseconds since 1970.
     pub started_ms: u64,
@@ -121,7 +106,7 @@ impl NodeReport {
     pub fn is_valid(&self) -> bool {
         let is_word =
             |word: &String| (1..=MAX_WORD).contains(&word.len()) && word.bytes().all(|it| it.is_ascii_graphic());
-        [&self.site, &self.release].into_iter().chain(&self.capabilities).all(is_word)
+        [&self.site, &self.release].into_iter().all(is_word)
     }
 
     /// Drops the details, or else an address. Returns whether there was any.

@@ -257,11 +257,6 @@ impl TableDraft {
         self.changed.iter().any(|id| id.schema().is_policy())
     }
 
-    /// The number of cells and old forms that the changes remove and add.
-    pub fn size(&self) -> usize {
-        self.delta.removed.len() + self.delta.added.len()
-    }
-
     /// The edit of the catalog.
     pub fn finish(self) -> Vec<Change> {
         let RowDelta { mut removed, mut added } = self.delta;

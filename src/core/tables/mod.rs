@@ -40,7 +40,7 @@ pub use cell::{Author, is_logged, is_policy_cell, row_counts};
 pub use changed_rows::{ChangedRow, RowVerb};
 pub use draft::{RowChange, TableDraft, TableError};
 pub use kind::{Field, InvalidRow, Kind, Permission, Role, Schema};
-pub use kinds::{ClusterLevel, DeletedZone, Deletion, Format, Irreversible, MissedChange, Recreation};
+pub use kinds::{ClusterLevel, DeletedZone, Deletion, Irreversible, MissedChange, Recreation};
 
 pub use listing::ListedRow;
 pub use merge::Overruled;

@@ -11,8 +11,8 @@ use crate::cluster::{Parts, ReportDiskFault, Responders, Tasks, publish_reports,
 use crate::config::Config;
 use crate::features::Feature;
 use crate::host::wall_ms;
-use crate::inquiry::{Capabilities, CurrentVitals, FullReport, WallClock};
-use crate::report::{CAPABILITIES, NodeVitals};
+use crate::inquiry::{CurrentVitals, FullReport, WallClock};
+use crate::report::NodeVitals;
 
 impl Feature for MembersFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -35,7 +35,6 @@ impl Feature for MembersFeature {
 
     fn responders(on: &mut Responders<'_, Self>) {
         on.now(|_, WallClock| wall_ms());
-        on.now(|_, Capabilities| CAPABILITIES.map(str::to_owned).to_vec());
         on.now(|members, CurrentVitals| NodeVitals { wall_ms: wall_ms(), queries: members.reports.queries_received() });
         on.later(|members, ReportDiskFault {}| async move { members.reports.disk_fault().await });
         on.later(|members, FullReport| async move {

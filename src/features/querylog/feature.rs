@@ -14,7 +14,7 @@ use crate::cluster::{Parts, Responders, Tasks};
 use crate::codec;
 use crate::config::Config;
 use crate::features::Feature;
-use crate::inquiry::{QueryStatistics, SearchQueries};
+use crate::inquiry::QueryStatistics;
 use crate::query_store::write_at_end;
 
 impl Feature for QueryLogFeature {
@@ -44,7 +44,6 @@ impl Feature for QueryLogFeature {
 
     fn responders(on: &mut Responders<'_, Self>) {
         on.later(|log, CountHits(from_ms)| async move { log.policy_hits(from_ms).await.ok() });
-        on.later(|log, SearchQueries(search)| async move { log.search_queries(search).await.ok() });
         on.later(|log, SearchWithAddresses(search)| async move { log.search_with_addresses(search).await });
         on.later(|log, DetailedStatistics(search)| async move { log.detailed_stats(search).await });
         on.later(|log, QueryStatistics(search)| async move {

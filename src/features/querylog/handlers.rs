@@ -10,7 +10,6 @@ use axum::http::StatusCode;
 use domain::base::iana::Rcode;
 use serde::{Deserialize, Serialize};
 
-use super::member_search::DETAILS_LEVEL;
 use super::reasons::{AnswerCause, PastRule, rule_note};
 use super::state::{Ctx, QueryLogFeature};
 use super::traffic::{TrafficPart, intervals};
@@ -301,10 +300,10 @@ pub(crate) async fn figures(
     let (own, others) =
         tokio::join!(shared.query_stats(wanted.clone()), shared.stats_of_members(&node_status, &wanted));
     let NodeFigures { mut sum, mut traffic, kept } = own?;
-    let (mut nodes, has_details) = (absent(&node_status), node_status.level >= DETAILS_LEVEL);
+    let mut nodes = absent(&node_status);
     nodes.push(kept_on(&node_status.name, kept, Duration::ZERO));
     for MemberReply { node, reply, took } in others {
-        match reply.map_err(|error| error.to_string()).and_then(|it| it.map_err(|error| error.to_string())) {
+        match reply.map_err(|error| error.to_string()) {
             Ok(NodeFigures { sum: other, traffic: parts, kept }) => {
                 sum.merge(&other);
                 traffic.extend(parts);
@@ -341,8 +340,8 @@ pub(crate) async fn figures(
         types: types.collect(),
         clients: together_by_device(sum.clients.iter().map(client_count)),
         upstreams,
-        cache: has_details.then_some(sum.cache),
-        traffic: intervals(&traffic, query.interval.unwrap_or_default(), has_details),
+        cache: Some(sum.cache),
+        traffic: intervals(&traffic, query.interval.unwrap_or_default()),
         nodes,
     }))
 }

@@ -6,19 +6,16 @@ use serde::{Deserialize, Serialize};
 
 use super::state::QueryLogFeature;
 use crate::cluster::MemberReply;
-use crate::codec::{self, DecodeError};
-use crate::inquiry::{NamedRequest, QueryStatistics};
+use crate::inquiry::NamedRequest;
 use crate::node::NodeStatus;
 use crate::querylog::{FoundQueries, NodeFigures, QuerySearch, TrafficDetails};
 
 /// How long a node may search. A large store on a slow disk takes a while.
 const SEARCH_TIME: Duration = Duration::from_secs(8);
-/// The cluster level from which all members answer [`DetailedStatistics`].
-pub(super) const DETAILS_LEVEL: u8 = 8;
 /// The cluster level from which members are sent the rules. The release before would take them for a part of the zone's name.
 const RULES_LEVEL: u8 = 9;
 
-/// Like [`crate::inquiry::SearchQueries`], with the answered addresses of each query.
+/// Searches a member's query log. The answered addresses of the queries follow them.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct SearchWithAddresses(pub(super) QuerySearch);
 
@@ -27,7 +24,7 @@ impl NamedRequest for SearchWithAddresses {
     type Answer = (FoundQueries, Vec<Vec<u8>>);
 }
 
-/// Like [`QueryStatistics`], with the details of each interval.
+/// The statistics of the queries that match a search, and the details of each interval.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct DetailedStatistics(pub(super) QuerySearch);
 
@@ -42,19 +39,15 @@ impl QueryLogFeature {
         &self,
         status: &NodeStatus,
         search: &QuerySearch,
-    ) -> Vec<MemberReply<Result<NodeFigures, DecodeError>>> {
+    ) -> Vec<MemberReply<NodeFigures>> {
         let members = &self.cluster.members;
-        if status.level < DETAILS_LEVEL {
-            let replies = members.ask_each(status, |_| QueryStatistics(search.clone()), SEARCH_TIME).await;
-            return map_replies(replies, |bytes| codec::decode(&bytes));
-        }
         let replies = members.ask_each(status, |_| DetailedStatistics(search.clone()), SEARCH_TIME).await;
         map_replies(replies, |(mut figures, details)| {
             for (part, details) in figures.traffic.iter_mut().zip(details) {
                 figures.sum.cache += details.cache;
                 part.details = details;
             }
-            Ok(figures)
+            figures
         })
     }
 

@@ -23,8 +23,8 @@ pub struct TrafficPart {
     pub half_us: Option<u64>,
 }
 
-/// Adds up the parts that begin in the same interval. `has_details` if every node has sent them.
-pub(super) fn intervals(parts: &[Traffic], length_ms: u64, has_details: bool) -> Vec<TrafficPart> {
+/// Adds up the parts that begin in the same interval.
+pub(super) fn intervals(parts: &[Traffic], length_ms: u64) -> Vec<TrafficPart> {
     let mut sums = BTreeMap::<u64, Traffic>::new();
     for part in parts {
         sums.entry(part.from_ms - part.from_ms % length_ms.max(1)).or_default().merge(part);
@@ -33,9 +33,9 @@ pub(super) fn intervals(parts: &[Traffic], length_ms: u64, has_details: bool) ->
         from_ms,
         queries,
         blocked,
-        errors: has_details.then_some(details.errors),
-        cache: has_details.then_some(details.cache),
-        half_us: details.took.within(0.5).filter(|_| has_details),
+        errors: Some(details.errors),
+        cache: Some(details.cache),
+        half_us: details.took.within(0.5),
     };
     sums.into_iter().map(report).collect()
 }

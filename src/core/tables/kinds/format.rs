@@ -1,12 +1,12 @@
-//! The marker that nodes of release e8373fd need.
+//! A retired table, which releases up to 0.2.0 write.
 
 use serde::{Deserialize, Serialize};
 
 use crate::tables::{Field, Kind, Role};
 
-/// Without this row, such a node can write the old forms, in which a concurrent change reverts the removal of a user.
+/// Its row has no effect. An unknown table would be reported as that of a later release.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Format {}
+pub(in crate::tables) struct Format {}
 
 impl Kind for Format {
     const TABLE: &str = "format";

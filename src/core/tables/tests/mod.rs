@@ -44,7 +44,6 @@ impl Replica {
     /// The same replica after its upgrade.
     pub(super) fn switched(mut self) -> Replica {
         self.is_old = false;
-        self.change(&RowChange::put(&Format {}));
         self
     }
 

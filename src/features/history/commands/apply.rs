@@ -90,12 +90,7 @@ pub(crate) fn run(args: &ApplyArgs) -> Result<Exit, CommandFailure> {
     let client = if is_single { client } else { client.in_one_change() };
     // A wrong serial of a later zone must not leave the earlier ones deployed.
     for deployment in deployments.iter().filter(|it| !is_single && args.expected_serial(&it.origin).is_some()) {
-        // A node of an earlier release does not refuse the dry run for a missing zone.
-        if args.deploy(&client, deployment, true)?.created {
-            let message =
-                format!("nothing was deployed: --expect is about {}, which does not exist", deployment.origin);
-            return Err(CommandFailure::say(Exit::Refused, message));
-        }
+        args.deploy(&client, deployment, true)?;
     }
     let client = if is_single || args.dry_run { client } else { args.confirmed(client, &deployments)? };
     let (mut exit, mut reports) = (Exit::Ok, Vec::new());
