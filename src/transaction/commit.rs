@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::confirmation::{Confirmation, remaining};
 use super::diagnostic::{Diagnostic, WarningCode};
 use super::outcome::{ChangedSet, Edited};
-use super::plan::{PartsOrigin, Plan, is_single_deployment};
+use super::plan::{PartsOrigin, is_single_deployment};
 use super::saves::Saves;
 use super::state::Transactions;
 use crate::admin::{ApiError, Caller, Needs};
@@ -78,23 +78,17 @@ impl Transactions {
         CommitOptions { wait, is_deadline, origin, lock, mut warnings }: CommitOptions<'_>,
     ) -> Result<ChangedSet, ApiError> {
         let (dry_run, began) = (transaction.dry_run, Instant::now());
-        let translating = self.lock_translation(&transaction.parts, origin).await;
-        let Plan { warnings: planned, translated } = self.plan(caller, &mut transaction, origin)?;
-        warnings.extend(planned);
-        let translating = translating.filter(|_| !translated.is_empty());
+        warnings.extend(self.plan(caller, &mut transaction, origin)?);
         if transaction.source.request.is_none() && transaction.needs_change_id() {
             transaction.source.request = source_of(&caller.in_one_change()).request;
         }
-        // Others wait for that lock, so its holder waits for nobody.
-        if translating.is_none() {
-            self.await_expected(&transaction.parts, wait).await?;
-        }
+        self.await_expected(&transaction.parts, wait).await?;
         let (wait, parts) = (wait.filter(|_| !dry_run), transaction.parts.clone());
         let set = transaction.source.set().map(str::to_owned);
 
         let full_wait = wait.filter(|_| !is_deadline);
         let mut saves = Saves::new(&parts, full_wait);
-        if lock.is_none() && translating.is_none() {
+        if lock.is_none() {
             saves.apply_before_edit(self).await?;
         }
         if !dry_run {
@@ -104,7 +98,7 @@ impl Transactions {
         let before = Arc::clone(&self.cluster.zones.load());
         let (results, catalog_changes) =
             self.store(caller, transaction, full_wait).await.map_err(|error| error.with_views(&before))?;
-        drop((lock, translating));
+        drop(lock);
 
         let deadline = wait.map(|wait| if is_deadline { began } else { Instant::now() } + wait.timeout);
         let (results, (found, later)) = {
@@ -120,7 +114,6 @@ impl Transactions {
         if dry_run && caller.may(Needs::Admin, None) {
             outcome.rows = planned_rows(&before, &catalog_changes);
         }
-        translated.iter().for_each(|(zone, changes)| outcome.list_translated(zone, changes));
         saves.report(self, &mut outcome.zones).await?;
         warnings.extend(found.into_iter().chain(later));
         outcome.warn(shown_to(caller, warnings));

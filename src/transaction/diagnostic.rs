@@ -27,8 +27,6 @@ pub enum WarningCode {
     SuspiciousRecord,
     /// A part of the request was skipped, or was read in another way.
     IgnoredInput,
-    /// An edit of records was applied to the configuration that has replaced them.
-    Translated,
     /// Something can have no effect as it is stored. It needs a confirmation.
     NoEffect,
     /// Clients lose something that the request does not name. It needs a confirmation.

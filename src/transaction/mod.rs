@@ -3,8 +3,7 @@
 //!
 //! ```text
 //! commit        the steps, in their order
-//! plan          permissions, secrets and implied parts; `policy_guard` and `scoped_deployment` need the disk or the node
-//! old_forms     edits of records whose content has moved into tables
+//! plan          permissions and implied parts; `policy_guard` and `scoped_deployment` need the disk or the node
 //! confirmation  the wait for other members; `saves` covers their zone files, and `expected` a serial that a client has seen
 //! validator     the interface for the warnings of features
 //! outcome       the result, with its `diagnostic`s and `messages`
@@ -16,7 +15,6 @@ mod confirmation;
 mod diagnostic;
 mod expected;
 mod messages;
-mod old_forms;
 mod options;
 mod outcome;
 mod plan;

@@ -61,14 +61,6 @@ impl ChangedSet {
         }
     }
 
-    /// Lists changes of rows in the form in which the client wrote them.
-    pub(super) fn list_translated(&mut self, origin: &Name, changes: &[Change]) {
-        let position = self.zones.iter().position(|zone| zone.origin == *origin).unwrap_or(0);
-        if let Some(zone) = self.zones.get_mut(position).filter(|_| self.changed) {
-            zone.changes.extend(changes.iter().map(change));
-        }
-    }
-
     /// The outcome for the zone that a request has named, with all warnings.
     pub(crate) fn into_zone(mut self, origin: &Name) -> Edited {
         let position = self.zones.iter().position(|zone| zone.origin == *origin);

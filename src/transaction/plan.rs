@@ -1,5 +1,4 @@
-//! Plans a transaction without I/O: checks the caller's permissions, translates old forms, encrypts secrets, and adds
-//! the parts that others imply.
+//! Plans a transaction without I/O: checks the caller's permissions, and adds the parts that others imply.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +11,7 @@ use crate::blocking::{BlockingChange, zone_of_removed};
 use crate::cluster_state::{ClusterChange, ClusterSnapshot, EntryChange, ZoneKind, ZoneOperation, is_disposable};
 use crate::node::{Declare, Part, Transaction};
 use crate::replica::{ZoneNote, rrset_notes, zone_notes};
-use crate::zone::{Change, Name};
+use crate::zone::Name;
 
 /// Where the parts of a transaction come from.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -20,37 +19,25 @@ pub(crate) enum PartsOrigin {
     /// A client has written them.
     #[default]
     Request,
-    /// They revert edits of one zone. They are checked like a request, but not translated.
+    /// They revert edits of one zone. Their permissions are checked like those of a request.
     ZoneUndo,
     /// They revert a whole change, whose permissions the caller has checked instead of theirs.
     Undo,
 }
 
-/// The results of planning, for the outcome.
-#[derive(Default)]
-pub(super) struct Plan {
-    /// The warnings that do not depend on the effect.
-    pub(super) warnings: Vec<Diagnostic>,
-    /// The changes of each zone that were translated into changes of rows.
-    pub(super) translated: Vec<(Name, Vec<Change>)>,
-}
-
 impl Transactions {
-    /// Completes a transaction, or refuses it.
+    /// Completes a transaction, or refuses it. Returns the warnings that do not depend on the effect.
     pub(super) fn plan(
         &self,
         caller: &Caller,
         transaction: &mut Transaction,
         origin: PartsOrigin,
-    ) -> Result<Plan, ApiError> {
-        let (is_single, mut plan) = (is_single_deployment(transaction), Plan::default());
+    ) -> Result<Vec<Diagnostic>, ApiError> {
+        let (is_single, mut warnings) = (is_single_deployment(transaction), Vec::new());
         if origin != PartsOrigin::Undo {
             transaction.parts.iter_mut().try_for_each(|part| self.authorise(caller, part, is_single))?;
         }
-        // The zone of a group stays if only its records are removed, so that they can be replaced in two steps.
-        let mut leftovers = BTreeSet::from_iter(transaction.parts.iter().filter_map(|part| self.leftover(part)));
         if origin == PartsOrigin::Request {
-            plan = self.translate(caller, transaction)?;
             self.validators().find_map(|it| it.refusal(&transaction.parts)).map_or(Ok(()), Err)?;
             // A caller with permissions for records cannot create a zone, which is checked only for a single deployment.
             if caller.record_access().is_none() {
@@ -63,10 +50,9 @@ impl Transactions {
         for zone in Vec::from_iter(deleted.filter(|_| matches!(origin, PartsOrigin::Request | PartsOrigin::Undo))) {
             transaction.parts.extend(self.validators().filter_map(|it| it.deleted_with(&zone, caller, origin)));
         }
-        for part in &mut transaction.parts {
+        for part in &transaction.parts {
             let zone = part.zone();
-            let readable = match part {
-                Part::Records { changes, .. } => self.urls.seal_urls(&zone, changes),
+            match part {
                 Part::Declare(declare) if declare.is_signed() && !is_single => {
                     let message =
                         format!("zone {zone} is signed elsewhere, and cannot be deployed with others: deploy it alone");
@@ -75,21 +61,17 @@ impl Transactions {
                 Part::Declare(declare) => {
                     refuse_packed(&self.cluster.zones.load(), &zone, "a deployment")?;
                     let unused = self.permissions.unused_serial(caller, &declare.content);
-                    plan.warnings.extend(WarningCode::IgnoredInput.about(&zone, unused));
-                    self.urls.seal_zone(&mut declare.content)
+                    warnings.extend(WarningCode::IgnoredInput.about(&zone, unused));
                 }
-                Part::Create(content) => self.urls.seal_zone(content),
                 Part::Config(ClusterChange::Blocking(BlockingChange::SetList { source, .. })) => {
-                    self.urls.readable_url(source)
+                    warnings.extend(WarningCode::UnencryptedSecret.about(&zone, self.urls.readable_url(source)));
                 }
-                _ => None,
-            };
-            plan.warnings.extend(WarningCode::UnencryptedSecret.about(&zone, readable));
+                _ => {}
+            }
         }
-        let of_removed = transaction.parts.iter().filter_map(|part| self.leftover(part));
-        leftovers.extend(of_removed.filter(|it| ZoneKind::of_name(it) == ZoneKind::List));
+        let leftovers = BTreeSet::from_iter(transaction.parts.iter().filter_map(|part| self.leftover(part)));
         transaction.parts.extend(leftovers.into_iter().map(Part::Delete));
-        Ok(plan)
+        Ok(warnings)
     }
 
     /// Refuses a part that the caller may not make. The routes check the changes of tables other than those of blocking.

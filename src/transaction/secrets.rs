@@ -1,4 +1,4 @@
-//! Encrypts the passwords and tokens in the URLs of an edit.
+//! Finds the passwords and tokens in URLs that are not encrypted with the present cluster key.
 
 use std::sync::Arc;
 
@@ -6,11 +6,10 @@ use crate::blocking::POLICY_ZONE;
 use crate::cluster::{Cluster, ClusterKeys, Component, Parts};
 use crate::encryption::{KeySealer, without_credentials};
 use crate::settings::ClusterSetting;
-use crate::zone::{Change, Name, Record, RecordKey, Zone};
 
 const NO_KEY: &str = "this cluster has no key to encrypt it with; `grapevine key generate` generates one";
 
-/// Encrypts the secrets in URLs.
+/// See the module.
 pub(crate) struct UrlSealer {
     pub(crate) cluster: Cluster,
     pub(crate) sealer: Arc<KeySealer>,
@@ -48,54 +47,5 @@ impl UrlSealer {
     pub(crate) fn has_old_seal(&self) -> bool {
         let (zones, zone) = (self.cluster.zones.load(), POLICY_ZONE.parse().expect("a name"));
         zones.get(&zone).is_some_and(|policy| !self.sealer.seal_lists(policy, true).is_empty())
-    }
-
-    /// Encrypts the URLs in an edit, to keep their secrets out of the history. Returns a warning if they stay readable.
-    pub(super) fn seal_urls(&self, zone: &Name, changes: &mut [Change]) -> Option<String> {
-        if zone.to_string() != POLICY_ZONE || changes.iter().all(|change| self.sealed(zone, change).is_none()) {
-            return None;
-        }
-        if !self.keys.is_secret() {
-            return Some(readable());
-        }
-        for change in changes {
-            if let Some(sealed) = self.sealed(zone, change) {
-                *change = sealed;
-            }
-        }
-        None
-    }
-
-    /// Encrypts the URLs in a whole zone that is deployed.
-    pub(super) fn seal_zone(&self, content: &mut Zone) -> Option<String> {
-        if content.origin().to_string() != POLICY_ZONE {
-            return None;
-        }
-        let changes = self.sealer.seal_lists(content, false);
-        if changes.is_empty() {
-            return None;
-        }
-        if !self.keys.is_secret() {
-            return Some(readable());
-        }
-        *content = content.preview(&changes);
-        None
-    }
-
-    fn sealed(&self, zone: &Name, change: &Change) -> Option<Change> {
-        let seal = |record: &RecordKey| self.sealer.sealed_list(record);
-        match change {
-            Change::Add(record) => {
-                let RecordKey { owner, rtype, rdata } = seal(&record.key())?;
-                Some(Change::Add(Record { owner, rtype, ttl: record.ttl, rdata }))
-            }
-            Change::AddDefault(record) => seal(record).map(Change::AddDefault),
-            // A user who removes a record knows the URL as it was before.
-            Change::Remove(record) => {
-                let is_there = self.cluster.zones.load().get(zone).is_some_and(|zone| zone.has(record));
-                seal(record).filter(|_| !is_there).map(Change::Remove)
-            }
-            _ => None,
-        }
     }
 }

@@ -2,8 +2,6 @@
 
 use std::sync::{Arc, OnceLock, Weak};
 
-use tokio::sync::Mutex;
-
 use super::secrets::UrlSealer;
 use super::validator::Validator;
 use crate::cluster::{Cluster, Component, Parts, Permissions};
@@ -17,8 +15,6 @@ pub(crate) struct Transactions {
     pub(super) permissions: Arc<Permissions>,
     pub(super) secret_files: SecretFiles,
     pub(super) urls: Arc<UrlSealer>,
-    /// Held from the translation of an old form until it is stored, because the translation depends on the rows.
-    pub(super) translation: Mutex<()>,
     /// They are weak, because features hold this state too.
     pub(super) validators: OnceLock<Vec<Weak<dyn Validator>>>,
 }
@@ -31,7 +27,6 @@ impl Component for Transactions {
             permissions: parts.component(),
             secret_files: parts.get(),
             urls: parts.component(),
-            translation: Mutex::default(),
             validators: OnceLock::new(),
         }
     }

@@ -6,14 +6,15 @@ use smallvec::SmallVec;
 use super::interface::Server;
 use super::message::{Full, Section};
 use super::name_buf::NameBuf;
-use super::policy::{self, PolicyAction};
+use super::policy;
 use super::resolve::{MAX_HOPS, Resolution, beside_cname};
 use super::trace::{Match, StepSource, ZoneMatch};
 use crate::cluster_state::{ClusterSnapshot, ClusterState};
 use crate::local::{DEFAULT_TTL, LocalMatch, LocalSource, NameRefusal, has_addresses, is_exception};
+use crate::tables::is_local_data;
 use crate::zone::{Name, NameEntry, RecordType, Zone, ZoneSet, wire_parent};
 
-/// The policy zone that earlier releases imported local names into, in wire form.
+/// The policy zone that has the local names of earlier releases until they are converted, in wire form.
 const IMPORTED: &[u8] = b"\x08imported\0";
 /// The SOA rdata of negative answers, without its first and its last field (RFC 6303 §3).
 const SOA_MIDDLE: &[u8] = b"\x06nobody\x07invalid\0\0\0\0\x01\0\0\x0e\x10\0\0\x04\xb0\0\x09\x3a\x80";
@@ -55,7 +56,8 @@ pub fn local_match<'a>(
         })
     };
     match policy::trigger(zone, name)
-        .filter(|entry| is_local_data(*entry) && !is_exception(*entry, name))
+        .filter(|entry| is_local_data(entry.rrsets().flat_map(|it| it.rdatas().map(move |rdata| (it.rtype, rdata)))))
+        .filter(|entry| !is_exception(*entry, name))
         .filter(is_closer)
     {
         Some(entry) => LocalMatch { records: Some((LocalSource::Imported, entry)), exists: true, ..found },
@@ -107,14 +109,6 @@ fn is_displaced_device(
     source == LocalSource::Device
         && zones.view().is_some()
         && entry.get(RecordType::PTR).is_some_and(|ptr| ptr.rdatas().any(is_taken))
-}
-
-/// Whether a rule of a policy zone is a local name, and not a way to block.
-fn is_local_data(entry: NameEntry<'_>) -> bool {
-    let is_garden = entry.get(RecordType::CNAME).is_some_and(|it| it.rdatas().any(|to| to.starts_with(b"\x01*")));
-    let addresses = entry.addresses();
-    let is_null = !addresses.is_empty() && addresses.iter().all(|it| it.is_unspecified() || it.is_loopback());
-    matches!(policy::action(entry), PolicyAction::Data(_)) && !is_garden && !is_null
 }
 
 impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {

@@ -95,8 +95,8 @@ pub enum BlockingChange {
     },
     /// Ends a pause now.
     Resume(Option<String>),
-    /// Stores the rows with late changes again.
-    Rewrite,
+    /// Moves rows that records of the zone `rpz` define into their tables.
+    Convert,
     /// Applies changes that were concurrent with the renaming of a device.
     FollowRenames(LateChanges),
 }

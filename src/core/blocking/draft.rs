@@ -15,8 +15,11 @@ use super::record_draft::RecordDraft;
 use super::tables::{Group, ListRefresh, Pause, Subscription};
 use crate::cluster_state::EntryDraft;
 use crate::devices::Device;
-use crate::tables::{ChangeRefused, PolicyKind, PolicyRecords, PolicyWriter, RowId, TableError, Tables, Trouble};
+use crate::tables::{ChangeRefused, PolicyKind, PolicyRecords, PolicyWriter, RowId, TableError, Tables};
 use crate::zone::{Name, Zone, ZoneSet};
+
+/// The most rows in one conversion. The others follow.
+const MAX_CONVERTED: usize = 2000;
 
 /// The blocking configuration after some changes.
 #[derive(Debug, Default)]
@@ -106,7 +109,7 @@ impl BlockingDraft {
             BlockingChange::ForgetDevice(name) => self.forget_device(name),
             BlockingChange::Pause { group, seconds } => self.pause(group.as_deref(), *seconds),
             BlockingChange::Resume(group) => self.resume(group.as_deref()),
-            BlockingChange::Rewrite => Ok(self.rewrite()),
+            BlockingChange::Convert => Ok(self.convert()),
             BlockingChange::FollowRenames(late) => Ok(self.follow_renames(late)),
         }?;
         let edit = self.edits.entry(origin).or_default();
@@ -142,21 +145,19 @@ impl BlockingDraft {
         Ok(edits)
     }
 
-    /// Marks as changed the rows with late changes.
-    fn rewrite(&mut self) -> ChangeTexts {
+    /// Marks the rows that have records as changed.
+    fn convert(&mut self) -> ChangeTexts {
         fn stored<K: PolicyKind>(rows: &BTreeMap<String, K>, ids: &[RowId]) -> Changed<K> {
             ids.iter()
                 .filter(|id| id.schema().is::<K>())
                 .map(|id| (id.key.clone(), rows.get(&id.key).cloned()))
                 .collect()
         }
-        // The records of a conversion can arrive after its marker.
-        let late = self.tables.with_trouble(Trouble::Late).filter(|id| self.before.rows.recorded.contains(id));
-        let (ids, rows) = (Vec::from_iter(late.cloned()), &self.before.rows);
+        let rows = &self.before.rows;
+        let ids = Vec::from_iter(rows.convertible().take(MAX_CONVERTED).cloned());
         (self.lists, self.refreshes) = (stored(&rows.lists, &ids), stored(&rows.refreshes, &ids));
         (self.groups, self.devices) = (stored(&rows.groups, &ids), stored(&rows.devices, &ids));
         self.pauses = stored(&rows.pauses, &ids);
-        self.lists.retain(|_, list| list.as_ref().is_none_or(|list| list.source != Subscription::LOCKED_SOURCE));
         ChangeTexts::default()
     }
 

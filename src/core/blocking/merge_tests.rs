@@ -150,7 +150,7 @@ fn only_a_change_of_a_row_itself_moves_it_out_of_the_zone() {
 fn changes_that_are_concurrent_with_a_conversion_into_records_apply() {
     let [_, mut away] = starts();
     let mut converted = away.clone();
-    let rewrite = |decided: &mut Decisions| decided.commit(&decided.check(&BlockingChange::Rewrite).expect("an edit"));
+    let rewrite = |decided: &mut Decisions| decided.commit(&decided.check(&BlockingChange::Convert).expect("an edit"));
     let mut marks = TableDraft::new(converted.snapshot().state().tables().clone(), Author::default());
     ["kids", "guests"].iter().for_each(|name| marks.mark_as_converted(&RowId::of::<Group>(name)));
     converted.apply(catalog_name(), &marks.finish());

@@ -41,7 +41,6 @@ mod merge_tests;
 mod name_pattern;
 mod policy_zones;
 mod record_draft;
-mod record_edit;
 mod references;
 mod refusal;
 mod subject;
@@ -78,12 +77,10 @@ pub use policy_zones::{
     IMPORTED_ZONE, POLICY_ZONE, group_of, group_origin, imported_zone, is_list_record, list_of, list_origin,
     policy_zone, special_label,
 };
-pub use record_edit::translate_edit;
 pub use references::{Holder, LateChanges, Reference};
 pub use refusal::{BlockingRefusal, SourceError};
 pub use subject::{Subject, SubjectError};
 pub use tables::{Group, ListFile, ListRefresh, Pause, RestrictedList, Subscription};
 pub use time_zone::TimeZone;
-pub use undo::row_of;
 pub(crate) use zone_rules::ZoneRules;
 pub use zone_rules::{answers_owner, disabled_owner, targets_origin};

@@ -19,7 +19,7 @@ pub fn policy_zone() -> Name {
     NAME.clone()
 }
 
-/// The policy zone into which `resolver import` writes rules. Release 135870b also kept the local names there.
+/// The policy zone into which `resolver import` writes rules.
 pub const IMPORTED_ZONE: &str = "imported.";
 
 /// [`IMPORTED_ZONE`] as a name.

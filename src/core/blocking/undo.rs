@@ -31,11 +31,6 @@ impl ClusterState {
         rows.iter().try_for_each(|row| draft.change(row).map(drop))?;
         Ok(draft.tables().clone())
     }
-
-    /// Whether only its table defines a row of the blocking configuration, and no record in the zone `rpz`.
-    pub fn is_only_in_table(&self, id: &RowId) -> bool {
-        self.tables().has_key(id) && !self.blocking().rows.recorded.contains(id)
-    }
 }
 
 impl Blocking {
@@ -54,6 +49,6 @@ impl Blocking {
 }
 
 /// The row that a change of one record of the zone `rpz` concerns.
-pub fn row_of(change: &Change) -> Option<RowId> {
+fn row_of(change: &Change) -> Option<RowId> {
     Some(PolicyRecord::at(change.owner()?.as_wire())?.row())
 }

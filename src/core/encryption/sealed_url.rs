@@ -32,11 +32,7 @@ impl KeySealer {
 
     /// The encrypted form of a URL with a secret. `None` if it has none.
     pub fn seal_url(&self, url: &str) -> Option<String> {
-        self.seal_url_behind(url, &without_credentials(url))
-    }
-
-    /// The encrypted form of a URL, of which only `shown` stays readable. `None` if that is all of it.
-    pub fn seal_url_behind(&self, url: &str, shown: &str) -> Option<String> {
+        let shown = without_credentials(url);
         let in_record = shown.replace(HIDDEN, HIDDEN_IN_RECORDS);
         let seal = || Some(format!("{in_record}{SEAL_MARK}{}", self.seal_text(&format!("{PURPOSE}{url}"))?));
         (shown != url && !is_sealed_url(url)).then(seal).flatten()

@@ -11,3 +11,5 @@ pub const LOWEST_LEVEL: u8 = 8;
 
 /// The level from which ZONEMD digests are computed. Below it, members would serve different ones under one serial.
 pub const DIGEST_LEVEL: u8 = 9;
+/// The level from which records of the zones `rpz` and `imported` are converted into rows. Below it, members still write them.
+pub const CONVERSION_LEVEL: u8 = 9;

@@ -47,7 +47,7 @@ pub use codec::{CodecError, Malformed, PacketCodec};
 pub use exchange::{MemberEntry, MemberRecord};
 pub use health::Health;
 pub use identity::{Identity, IdentityError, MAX_NAME, next_generation, process_id};
-pub use level::{DIGEST_LEVEL, LEVEL, LOWEST_LEVEL};
+pub use level::{CONVERSION_LEVEL, DIGEST_LEVEL, LEVEL, LOWEST_LEVEL};
 pub use member_event::{MemberEvent, MemberEventKind};
 pub use member_state::MemberState;
 pub use paths::StreamDemand;

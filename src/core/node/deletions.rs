@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use super::authorship::repeat_edits;
 use super::state::NodeState;
 use super::{Command, Edit, Severity};
-use crate::blocking::policy_zone;
 use crate::cluster_state::EntryChange;
 use crate::replica::{EditMode, EditRequest, EditSource, VersionVector, ZoneReplica, ZoneState};
 use crate::tables::{DeletedZone, Deletion, Kind, MissedChange, Recreation, RowChange};
@@ -40,9 +39,6 @@ impl NodeState {
         let earlier = self.tables().with_prefix::<DeletedZone>(&format!("{origin} "));
         let outdated = earlier.iter().rev().skip(MAX_GENERATIONS - 1);
         let mut rows: Vec<RowChange> = outdated.map(|row| RowChange::discard::<DeletedZone>(&row.key())).collect();
-        if *origin == policy_zone() {
-            rows.extend(self.tables().policy_ids().map(RowChange::discard_id));
-        }
         let catalog = self.replica.catalog();
         if let Some(zone) = self.replica.serving(origin)
             && let Some(listed) = catalog.get(zone.state().incarnation())

@@ -105,7 +105,9 @@ impl Edits {
             }
             (_, command) => command,
         };
-        let privacy = match state.take_privacy(&mut command) {
+        // Without a ticket, the node repeats an edit that was accepted before.
+        let screened = if ticket.is_some() { state.screen_old_forms(&mut command) } else { Ok(()) };
+        let privacy = match screened.and_then(|()| state.take_privacy(&mut command)) {
             Ok(privacy) => privacy,
             Err(refused) => return self.done(state, ticket, Err(refused)),
         };

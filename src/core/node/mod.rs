@@ -38,6 +38,7 @@ mod no_version;
 #[expect(clippy::module_inception, reason = "the module's one concept has its name")]
 mod node;
 mod node_config;
+mod old_forms;
 mod outbox;
 mod policy_reach;
 mod privacy;

@@ -8,6 +8,7 @@ use super::authorship::{repeat_edits, repeat_in_catalog};
 use super::bootstrap::CHECK_PERIOD;
 use super::edits::Edits;
 use super::inquiries::Inquiries;
+use super::old_forms::ScannedVersions;
 use super::outbox::Timer;
 use super::shared_membership::deliver;
 use super::state::NodeState;
@@ -33,6 +34,8 @@ pub struct Node {
     pub(super) state: NodeState,
     pub(super) edits: Edits,
     upkeep: TableUpkeep,
+    /// The versions that were last searched for old forms.
+    pub(super) scanned: ScannedVersions,
     pub(super) sync: Synchronisation,
     versions: Versions,
     inquiries: Inquiries,
@@ -53,6 +56,7 @@ impl Node {
             edits: Edits::new(&saved.file_notes),
             state: NodeState::new(config, saved, now),
             upkeep: TableUpkeep::default(),
+            scanned: Default::default(),
             sync: Synchronisation::new(now.mono),
             versions: Versions::default(),
             inquiries: Inquiries::default(),
@@ -228,6 +232,7 @@ impl Node {
                     self.edits.enqueue(state, None, command);
                 }
                 self.review_level();
+                self.convert_old_forms();
             }
             Timer::Announce => self.sync.on_announce_timer(state),
             Timer::Census => self.sync.on_census_timer(state),

@@ -98,6 +98,12 @@ impl Node {
         disk.into_iter().chain(unreadable)
     }
 
+    /// Whether all members, also those that are down, have exactly this node's versions.
+    pub(super) fn is_in_sync_with_all(&self) -> bool {
+        let mut members = self.state.membership.roster().iter().filter(|member| !member.is_forgotten());
+        self.state.unreached().next().is_none() && members.all(|member| self.member(member).in_sync)
+    }
+
     fn member(&self, member: &Member) -> MemberStatus {
         let root = self.state.durability.published_root();
         let Identity { name, addr, .. } = &member.identity;

@@ -7,11 +7,10 @@ use super::edits::Edits;
 use super::renames::Renames;
 use super::state::NodeState;
 use super::{Command, Edit, Part, Transaction};
-use crate::blocking::{BlockingChange, policy_zone};
 use crate::cluster_state::{EntryChange, EntryDraft};
 use crate::rendezvous::choose_member;
 use crate::replica::{AliasNote, ClientRequest, EditSource, alias_conversions};
-use crate::tables::{Author, Tables, Trouble};
+use crate::tables::{Author, Tables};
 use crate::zone::{Zone, ZoneSet};
 
 /// How long tombstones are kept. After that, a removal no longer wins over a concurrent undo or addition of the same row.
@@ -23,8 +22,6 @@ const RETRY_TIME: Duration = Duration::from_secs(2);
 #[derive(Debug, Default)]
 pub(super) struct TableUpkeep {
     next: Duration,
-    /// The versions of the catalog and of the zone `rpz` at the last merge of late changes.
-    merged: Option<([u8; 8], [u8; 8])>,
     renames: Renames,
 }
 
@@ -71,8 +68,13 @@ impl NodeState {
         zones.filter_map(withdraw).map(Command::Edit).collect()
     }
 
+    /// Whether the node has its cluster's zones, and can store edits.
+    pub(super) fn can_do_upkeep(&self) -> bool {
+        self.bootstrap.is_done() && self.durability.failure().is_none()
+    }
+
     /// Whether this node is the live member that does a task.
-    fn owns(&self, task: &impl std::hash::Hash) -> bool {
+    pub(super) fn owns(&self, task: &impl std::hash::Hash) -> bool {
         let names = self.membership.alive().map(|member| &member.name[..]).chain([&self.config.name[..]]);
         choose_member(task, names) == Some(&self.config.name)
     }
@@ -82,7 +84,7 @@ impl TableUpkeep {
     /// The commands that are due, if this node is the one to make them.
     pub(super) fn due(&mut self, state: &mut NodeState, edits: &mut Edits) -> Vec<Command> {
         let now = state.out.now();
-        if now.mono < self.next || !state.bootstrap.is_done() || state.durability.failure().is_some() {
+        if now.mono < self.next || !state.can_do_upkeep() {
             return Vec::new();
         }
         // A store of an earlier release can have aliases in their legacy form.
@@ -91,27 +93,15 @@ impl TableUpkeep {
         let (tables, expiry_ms) = (state.tables().clone(), now.wall_ms.saturating_sub(TOMBSTONE_MS));
         // The clock of a machine that has just started can be far off.
         let has_expired = now.mono.as_secs() > 3600 && tables.with_tombstones_before(expiry_ms).next().is_some();
-        let has_late = tables.with_trouble(Trouble::Late).next().is_some();
         if state.owns(&"tables") {
             commands.extend(state.next_missed().into_iter().flat_map(|deleted| state.apply_missed(deleted)));
             commands.extend(self.renames.follow(state, edits));
             let expiry = EntryChange::ExpireTombstones(expiry_ms);
             commands.extend(has_expired.then(|| Command::system(expiry, "old tombstones deleted".to_owned())));
-            commands.extend(has_late.then(|| self.merge_late_changes(state)).flatten());
         }
         if !commands.is_empty() {
             self.next = now.mono + RETRY_TIME;
         }
         commands
-    }
-
-    /// The command that stores the rows with late changes again, unless nothing has changed since the last attempt.
-    fn merge_late_changes(&mut self, state: &NodeState) -> Option<Command> {
-        let policy = state.replica.serving(&policy_zone()).filter(|_| !state.replica.is_whole(&policy_zone()))?;
-        let versions = (state.replica.catalog_snapshot().version(), policy.snapshot().version());
-        let request = Some(ClientRequest::of_set("conversion", state.out.now().wall_ms));
-        let source = EditSource { request, ..EditSource::system("changes from during a conversion merged") };
-        let parts = vec![Part::from(EntryChange::Rows(Vec::new())), Part::Config(BlockingChange::Rewrite.into())];
-        (self.merged.replace(versions) != Some(versions)).then_some(Command::Commit(Transaction::new(parts, source)))
     }
 }

@@ -90,12 +90,7 @@ impl RowChange {
 
     /// Removes a row if it exists.
     pub fn discard<K: Kind>(key: &str) -> RowChange {
-        RowChange::discard_id(RowId::of::<K>(key))
-    }
-
-    /// The same for a row of any kind.
-    pub fn discard_id(id: RowId) -> RowChange {
-        RowChange { id, row: None, exists: None, is_revert: false }
+        RowChange { id: RowId::of::<K>(key), row: None, exists: None, is_revert: false }
     }
 
     /// Restores an earlier state of a row.

@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::cell::{Author, Cell, PRESENCE, places, table_at};
+use super::cell::{Author, Cell, places, table_at};
 use super::kind::{Field, Fields, Kind, Schema, Secrecy};
 use super::migration::policy::PolicyRows;
 use super::store::Tables;
@@ -14,7 +14,6 @@ use super::undo::rows_in;
 use crate::blocking::GroupMember;
 use crate::devices::Device;
 use crate::encryption::shown_url;
-use crate::local::LocalRecord;
 use crate::zone::RecordKey;
 
 /// A row of the cluster's configuration.
@@ -66,15 +65,10 @@ impl Tables {
         rows.all::<Device>().map(|device| (device.name.clone(), device.addresses.clone())).collect()
     }
 
-    /// Describes a cell of the blocking configuration or of a local name, such as `group kids: clients 192.0.2.1/32`. `None` if it
-    /// has no value of its own.
+    /// Describes a cell, such as `group kids: clients 192.0.2.1/32`. `None` if it has no value of its own.
     pub fn describe_cell(&self, record: &RecordKey) -> Option<String> {
         let (schema, key) = places(record, &self.sealer).pop()?;
         let cell = Cell::decode(record, &self.sealer).ok()?;
-        if !schema.is_policy() {
-            let is_local = schema.is::<LocalRecord>() && cell.register.field == PRESENCE;
-            return cell.value.filter(|_| is_local).map(|_| format!("{} {key}", schema.noun));
-        }
         let (field, value) = (schema.field(&cell.register.field)?, cell.value?);
         let text = match shown(field, cell.register.element.unwrap_or(value).parse().ok()?) {
             Value::String(text) if text == key && cell.register.field == schema.fields[0].name => return None,

@@ -17,7 +17,7 @@
 //! ordered_set  a list during a series of changes
 //! undo         the inverse of a change in the history
 //! listing      the rows of any table, without secrets
-//! migration    the forms of release 135870b, including its records in the zone `rpz`
+//! migration    the forms of earlier releases: records of the catalog, and of the zones `rpz` and `imported`
 //! ```
 
 mod cell;
@@ -45,12 +45,13 @@ pub use kinds::{ClusterLevel, DeletedZone, Deletion, Irreversible, MissedChange,
 pub use listing::ListedRow;
 pub use merge::Overruled;
 pub use migration::policy::{IgnoredRecord, PolicyKind, PolicyRecord, PolicyRecords, PolicyRows, PolicyWriter};
+pub use migration::{has_old_forms, imported_names, is_local_data, screen_changes, screen_zone, with_old_forms_of};
 pub(crate) use order::longest_sorted;
 pub use ordered_set::OrderedSet;
 pub use refusal::ChangeRefused;
 pub use slot::{Row, Trouble};
 pub use store::{RowId, Tables};
-pub use undo::{Reversal, RowDelta, RowReversals};
+pub use undo::{Reversal, RowDelta};
 
 mod refusal;
 mod registry;

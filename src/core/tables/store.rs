@@ -284,11 +284,6 @@ impl Tables {
         self.slots.iter().flat_map(|(table, slots)| slots.keys().map(|key| RowId { table, key: key.clone() }))
     }
 
-    /// The keys of the blocking configuration that are in use.
-    pub fn policy_ids(&self) -> impl Iterator<Item = RowId> {
-        self.ids().filter(|id| id.schema().is_policy() && self.has_key(id))
-    }
-
     /// The fields of a row that have concurrent values.
     pub fn conflicting_fields(&self, id: &RowId) -> BTreeSet<&'static str> {
         self.slot(id)

@@ -7,15 +7,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::cell::{Cell, PRESENCE, Register, Unreadable, is_cell, is_logged, is_policy_cell, places, table_at};
+use super::cell::{Cell, PRESENCE, Register, Unreadable, is_cell, is_logged, is_policy_cell, places};
 use super::draft::{RowChange, TableDraft, TableError};
 use super::kind::{Fields, Kind, Permission, Role, Schema, from_fields};
 use super::merge::Image;
 use super::slot::{Context, Decoded};
 use super::store::{RowId, Tables};
-use crate::blocking::policy_zone;
-use crate::local::LocalRecord;
-use crate::zone::{Name, Record, RecordKey, ZoneDelta};
+use crate::zone::{Record, RecordKey, ZoneDelta};
 
 /// The net effect of a change on the tables.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -23,9 +21,6 @@ pub struct RowDelta {
     pub(super) removed: BTreeSet<RecordKey>,
     pub(super) added: BTreeSet<RecordKey>,
 }
-
-/// For each row, the change that restores it. `None` if it needs none.
-pub type RowReversals = BTreeMap<RowId, Result<Option<Reversal>, TableError>>;
 
 /// The change of one row by an undo.
 #[derive(Debug)]
@@ -74,28 +69,12 @@ impl RowDelta {
         self.added.extend(added.into_iter().filter(|record| !self.removed.remove(record)));
     }
 
-    /// The rows that count as content of a zone: the blocking configuration for `rpz`, and the local names for `imported`.
-    pub fn of_zone(mut self, zone: &Name) -> RowDelta {
-        let is_local = |owner: &[u8]| table_at(owner).and_then(Schema::named).is_some_and(Schema::is::<LocalRecord>);
-        let is_of_zone: fn(&[u8]) -> bool = if *zone == policy_zone() { is_policy_cell } else { is_local };
+    /// Its part in the blocking configuration.
+    pub fn of_policy(mut self) -> RowDelta {
         for side in [&mut self.removed, &mut self.added] {
-            side.retain(|it| is_of_zone(it.owner.as_wire()));
+            side.retain(|it| is_policy_cell(it.owner.as_wire()));
         }
         self
-    }
-
-    /// The difference between two earlier states, given all changes since each. It has a line for each value, after `-` or `+`.
-    pub fn difference(&self, since_other: &RowDelta, tables: &Tables) -> Vec<String> {
-        let only_in = |one: &RowDelta, other: &RowDelta, sign: char| {
-            let cells = one.removed.difference(&other.removed).chain(other.added.difference(&one.added));
-            BTreeSet::from_iter(cells.filter_map(|cell| tables.describe_cell(cell)).map(|line| (line, sign)))
-        };
-        let (removed, added) = (only_in(self, since_other, '-'), only_in(since_other, self, '+'));
-        // A value can have been written again.
-        let is_net = |(line, _): &&(String, char)| {
-            !(removed.contains(&(line.clone(), '-')) && added.contains(&(line.clone(), '+')))
-        };
-        removed.iter().chain(&added).filter(is_net).map(|(line, sign)| format!("{sign}{line}")).collect()
     }
 
     /// The rows that it changed, except those of later releases.
@@ -134,30 +113,6 @@ impl RowDelta {
         self.by_row(tables).into_iter().filter_map(|(id, sides)| reversal(tables, id, &sides).transpose()).collect()
     }
 
-    /// The same for each row on its own. Of a row that was changed since, it reverts the list elements that are as the change left them.
-    /// Later changes have reverted the rows in `reverted`, so their equal values do not count.
-    pub fn remaining_inverse(&self, tables: &Tables, reverted: &BTreeSet<RowId>) -> RowReversals {
-        let inverse = |id: RowId, sides: [Vec<&RecordKey>; 2]| {
-            let whole = match reversal(tables, id.clone(), &sides) {
-                Ok(Some(_)) if reverted.contains(&id) => Err(TableError::ChangedSince(id.clone())),
-                whole => whole,
-            };
-            whole.or_else(|error| {
-                // Each element has its own owner.
-                let present = BTreeSet::from_iter(tables.records(&id));
-                let is_element =
-                    |it: &RecordKey| Cell::decode(it, &tables.sealer).is_ok_and(|it| it.register.element.is_some());
-                let kept = BTreeSet::from_iter(sides[1].iter().filter(|it| present.contains(*it)).map(|it| &it.owner));
-                let rest =
-                    sides.clone().map(|side| Vec::from_iter(side.into_iter().filter(|it| kept.contains(&it.owner))));
-                let is_partial =
-                    matches!(error, TableError::ChangedSince(_)) && sides.iter().flatten().all(|it| is_element(it));
-                is_partial.then(|| reversal(tables, id, &rest).ok().flatten()).flatten().map(Some).ok_or(error)
-            })
-        };
-        self.by_row(tables).into_iter().map(|(id, sides)| (id.clone(), inverse(id, sides))).collect()
-    }
-
     /// The rows in which a later change has removed something that this one added, or added something that this one removed.
     pub fn reverted_by(&self, later: &RowDelta, tables: &Tables) -> BTreeSet<RowId> {
         let is_tombstone = |it: &&RecordKey| Cell::decode(it, &tables.sealer).is_ok_and(|cell| cell.value.is_none());
@@ -165,11 +120,6 @@ impl RowDelta {
         let reverted =
             self.added.intersection(&later.removed).filter(|it| written.contains(&(&it.owner, !is_tombstone(it))));
         RowDelta { added: reverted.cloned().collect(), ..RowDelta::default() }.ids(tables)
-    }
-
-    /// The changes that return the rows to their state before the delta, which has all changes since then.
-    pub fn rollback(&self, tables: &Tables) -> RowReversals {
-        self.by_row(tables).into_iter().map(|(id, sides)| (id.clone(), rollback(tables, id, &sides))).collect()
     }
 
     /// The removed and the added records of each row.
@@ -186,27 +136,6 @@ impl RowDelta {
         }
         by_row
     }
-}
-
-fn rollback(
-    tables: &Tables,
-    id: RowId,
-    [removed, added]: &[Vec<&RecordKey>; 2],
-) -> Result<Option<Reversal>, TableError> {
-    let (schema, added) = (id.schema(), BTreeSet::from_iter(added));
-    let earlier = tables.records(&id).filter(|record| !added.contains(record)).chain(removed.iter().copied());
-    let earlier = Decoded::new(schema, earlier, tables.context());
-    let present = Decoded::new(schema, tables.records(&id), tables.context());
-    let (Some(mut before), Some(mut now)) = (readable(&earlier, schema), readable(&present, schema)) else {
-        return Err(TableError::Later(id));
-    };
-    let is_valid = |image: &Image| (schema.read)(&image.fields).is_some_and(|row| row.check().is_ok());
-    let (before, present) = (before.pop().filter(is_valid), now.pop().map(|image| image.fields));
-    if before.is_some() && earlier.has(Unreadable::Locked) {
-        return Err(TableError::Rotated(schema.noun));
-    }
-    let differs = before.as_ref().map(|image| &image.fields) != present.as_ref();
-    Ok(differs.then(|| Reversal { change: RowChange::revert(id, before), present, is_new: false }))
 }
 
 pub(super) fn rows_in(records: &BTreeSet<RecordKey>, tables: &Tables) -> Tables {

@@ -10,17 +10,16 @@ use serde::Deserialize;
 
 use super::reports::{DiffReport, LogReport, RollbackReport, VersionReport};
 use super::state::{Ctx, HistoryFeature};
-use super::undo::zone_undo::ZoneUndo;
+use super::undo::zone_edit::ZoneUndo;
 use crate::admin::api_request::{ApiRequest, get, post};
 use crate::admin::{ApiError, Caller, JSON, parse_origin, streamed};
-use crate::blocking::policy_zone;
-use crate::cluster::{
-    BlameReport, BlamedRecord, EditIndex, LogEntry, blocking, by, delta_lines, difference, edits_of, versions,
-};
+use crate::cluster::{BlameReport, EditIndex, LogEntry, blocking, by, delta_lines, difference, edits_of, versions};
+use crate::cluster_state::ClusterSnapshot;
 use crate::features::alias::alias_comments;
 use crate::master::{PRIVATE_LINE, record_to_text, render, view_comment};
 use crate::node::Incarnation;
 use crate::replica::{HistoryEntry, HistoryPage};
+use crate::tables::with_old_forms_of;
 use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
 
 /// The maximum number of entries per response. A client continues from the number of the last one.
@@ -101,16 +100,14 @@ pub(crate) const DIFF: ApiRequest<(), DiffReport> =
 
 pub(crate) async fn diff(
     State(shared): Ctx,
-    caller: Caller,
     Path(origin): Path<String>,
     Query(query): Query<DiffQuery>,
 ) -> Result<Json<DiffReport>, ApiError> {
     let origin = parse_origin(&origin)?;
     let [old, new] = versions(&shared.cluster, &origin, [Some(query.from), query.to]).await?;
     let (from, to) = (old.soa().serial, new.soa().serial);
-    let rows = shared.row_difference(&origin, [from, to], &caller).await?;
-    let records = blocking(move || difference(&old, &new)).await??;
-    Ok(Json(DiffReport { origin, from, to, changes: [records, rows].concat() }))
+    let changes = blocking(move || difference(&old, &new)).await??;
+    Ok(Json(DiffReport { origin, from, to, changes }))
 }
 
 /// The records of a signed zone, one per line. Each signature has the TTL of the RRset it covers.
@@ -147,7 +144,6 @@ pub(crate) const SHOW: ApiRequest<(), VersionReport> =
 
 pub(crate) async fn show(
     State(shared): Ctx,
-    caller: Caller,
     Path(origin): Path<String>,
     Query(query): Query<ShowQuery>,
 ) -> Result<Response, ApiError> {
@@ -161,11 +157,10 @@ pub(crate) async fn show(
             let head = if is_private { format!("{PRIVATE_LINE}\n") } else { String::new() };
             let text = head + &origin.view().as_ref().map(view_comment).unwrap_or_default() + &lines.concat();
             let (serial, records) = (signed.soa().serial, lines.len());
-            Ok(serde_json::to_writer(out, &VersionReport { origin, serial, records, text, warning: None })?)
+            Ok(serde_json::to_writer(out, &VersionReport { origin, serial, records, text })?)
         })
         .await;
     }
-    let has_rows = origin == policy_zone() && query.incarnation.is_none();
     let [mut zone] = match query.incarnation {
         Some(id) => {
             let Incarnation { id, zone, .. } = shared.incarnation(&origin, id).await?;
@@ -175,14 +170,13 @@ pub(crate) async fn show(
         None => versions(&shared.cluster, &origin, [query.at]).await?,
     };
     zone.is_marked_private = is_private;
-    let (rows, warning) = if has_rows { shared.policy_lines_at(query.at, &caller).await? } else { Default::default() };
     let zones = shared.cluster.zones.load().zones().clone();
     streamed(JSON, move |out| {
         let current = zones.get(&origin).filter(|current| current.serial() == zone.serial());
         let comments = current.map(|current| alias_comments(current)).unwrap_or_default();
-        let text = String::from_utf8(render(&zone, None)).map_err(std::io::Error::other)? + &rows.concat() + &comments;
+        let text = String::from_utf8(render(&zone, None)).map_err(std::io::Error::other)? + &comments;
         let (serial, records) = (zone.soa().serial, zone.written_count());
-        Ok(serde_json::to_writer(out, &VersionReport { origin, serial, records, text, warning })?)
+        Ok(serde_json::to_writer(out, &VersionReport { origin, serial, records, text })?)
     })
     .await
 }
@@ -216,17 +210,32 @@ pub(crate) async fn rollback(
     }
     let [now, then] = versions(&shared.cluster, &origin, [None, Some(query.serial)]).await?;
     let from = now.soa().serial;
-    let (changes, lines) = blocking(move || difference(&now, &then).map(|lines| (now.diff(&then), lines))).await??;
-    let changes = shared.permissions.permitted(&caller, &origin, changes)?;
-    let mut undo = ZoneUndo::new(origin.clone(), changes, format!("rollback to serial {}", query.serial));
-    shared.roll_back_rows(&mut undo, &caller, query.serial).await?;
-    let lines = lines.into_iter().filter(|line| undo.includes(line));
-    let (changes, warnings) = (lines.chain(undo.report.changes.clone()).collect(), undo.report.warnings.clone());
-    let report = RollbackReport { origin, to: query.serial, from, changes, serial: None, warnings };
-    if undo.is_empty() {
+    let zones = ClusterSnapshot::clone(&shared.cluster.zones.load());
+    let compare = move || {
+        let then = with_old_forms_of(&now, then, zones.state().tables());
+        difference(&now, &then).map(|lines| (now.diff(&then), lines))
+    };
+    let (changes, lines) = blocking(compare).await??;
+    let records = shared.permissions.permitted(&caller, &origin, changes)?;
+    let report = RollbackReport {
+        origin: origin.clone(),
+        to: query.serial,
+        from,
+        changes: lines,
+        serial: None,
+        warnings: Vec::new(),
+    };
+    if records.is_empty() {
         return Ok(Json(report));
     }
     let dry_run = query.dry_run.is_some_and(|value| value != "false");
+    let undo = ZoneUndo {
+        zone: origin,
+        records,
+        note: format!("rollback to serial {}", query.serial),
+        undoes: None,
+        reverts: None,
+    };
     let edited = shared.apply_zone_undo(undo, &caller, dry_run).await?;
     Ok(Json(RollbackReport { serial: (!dry_run).then_some(edited.serial), warnings: edited.warnings, ..report }))
 }
@@ -239,25 +248,14 @@ pub(crate) struct BlameQuery {
 
 pub(crate) async fn blame(
     State(shared): Ctx,
-    caller: Caller,
     Path(origin): Path<String>,
     Query(query): Query<BlameQuery>,
 ) -> Result<Json<BlameReport>, ApiError> {
     let zone = parse_origin(&origin)?;
     let owner = query.name.as_deref().map(parse_origin).transpose()?;
-    let standings = shared.cluster.standings(&zone, owner.clone()).await?;
+    let standings = shared.cluster.standings(&zone, owner).await?;
     let edits = EditIndex::find(&shared.cluster, &zone, edits_of(&standings)).await?;
-    let mut records = Vec::from_iter(standings.iter().map(|standing| edits.blame(standing)));
-    let start = owner.map(|owner| format!("{owner} ")).unwrap_or_default();
-    let lines = shared.transactions.row_lines(&caller, &zone, shared.cluster.zones.load().state().tables());
-    records.extend(lines.iter().filter(|line| !line.starts_with(';') && line.starts_with(&start)).map(|line| {
-        BlamedRecord {
-            record: line.trim_end().to_owned(),
-            served: true,
-            what: Some("in the cluster's configuration".to_owned()),
-            ..BlamedRecord::default()
-        }
-    }));
+    let records = standings.iter().map(|standing| edits.blame(standing)).collect();
     Ok(Json(BlameReport { origin: zone, records }))
 }
 

@@ -45,9 +45,6 @@ pub struct VersionReport {
     pub records: usize,
     /// The version as a master file.
     pub text: String,
-    /// Why the text is incomplete.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub warning: Option<String>,
 }
 
 /// The changes of a rollback, made or only planned.

@@ -12,7 +12,6 @@ use super::declare::parse_zone;
 use super::state::Ctx;
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, parse_origin, read};
-use crate::blocking::{policy_zone, row_of};
 use crate::cluster::{blocking, source_of};
 use crate::node::{CommandError, Part, Transaction, WaitFor};
 use crate::replica::EditTerms;
@@ -55,9 +54,7 @@ pub(super) async fn edit_text(
         let TextEdit { base, content, dry_run, wait } = read(&body)?;
         let (base, _) = parse_zone(served.origin(), "the earlier text", &base)?;
         let (content, skipped) = parse_zone(served.origin(), "line", &content)?;
-        let mut theirs = if base.soa().serial == served.soa().serial { Vec::new() } else { base.diff(&served) };
-        // The text of `rpz` has records for rows, which the zone lacks.
-        theirs.retain(|change| *served.origin() != policy_zone() || row_of(change).is_none());
+        let theirs = if base.soa().serial == served.soa().serial { Vec::new() } else { base.diff(&served) };
         let changes = base.diff(&content);
         let raised = serial_gt(content.soa().serial, base.soa().serial).then_some(content);
         let terms = EditTerms::replacing(&changes);

@@ -483,6 +483,32 @@ fn the_removal_of_a_client_wins_when_the_previous_release_moves_its_group_concur
 
 #[test]
 #[ignore = "needs history: builds the previous release"]
+fn the_records_that_the_previous_release_edits_during_an_upgrade_become_rows() {
+    let mut cluster = Cluster::start_program(2, &release(PREVIOUS), &[]);
+    let edit = |node: &Node, line: &str| own_command(node, &["record", "batch", "rpz", line]);
+    own_command(&cluster.nodes[1], &["block", "ads.example"]);
+    edit(
+        &cluster.nodes[1],
+        "add kids.rpz-group TXT 192.0.2.1\nadd kids.rpz-group TXT 192.0.2.2\nadd tv.rpz-device TXT 192.0.2.7",
+    );
+    cluster.await_equal();
+    upgrade(&mut cluster.nodes[0]);
+    until("both members", || cluster.nodes[0].sees_alive(2));
+    cluster.nodes[0].kill();
+    edit(&cluster.nodes[1], "remove kids.rpz-group TXT 192.0.2.1\nadd guests.rpz-group TXT tv");
+    cluster.nodes[1].kill();
+    cluster.nodes[0].start();
+    cluster.nodes[1].wrapper = vec![PROGRAM.to_owned()];
+    cluster.nodes[1].start();
+    for node in &cluster.nodes {
+        until("the conversion", || !node.told(&["zone", "show", "rpz"]).contains(".rpz-"));
+        let has = |client| node.told(&["group", "list"]).contains(client);
+        until("the groups", || ["192.0.2.1", "192.0.2.2", "tv"].map(has) == [false, true, true]);
+    }
+}
+
+#[test]
+#[ignore = "needs history: builds the previous release"]
 fn no_zone_becomes_private_while_a_member_of_the_previous_release_would_answer_for_it() {
     let mut cluster = Cluster::start_program(2, &release(PREVIOUS), &[]);
     upgrade(&mut cluster.nodes[0]);

@@ -193,9 +193,8 @@ fn only_an_administrator_names_a_local_file_and_never_a_secret_one() {
     until("the list to be read again", || said_of(&node, &["zone", "show", "ads.list"]).contains("rpz-passthru"));
     assert_eq!(editor.send("POST", "/v1/blocklists", &list("second", "ads")).0, "403");
     assert_eq!(editor.send("POST", "/v1/blocklists/remove", &json!("ads")).0, "200");
-    let undo = format!("/v1/zones/rpz/undo?serial={}", node.zone("rpz").expect("the zone")["serial"]);
-    assert_eq!(editor.send("POST", &undo, &Value::Null).0, "403");
-    assert_eq!(admin.send("POST", &undo, &Value::Null).0, "200");
+    assert_eq!(editor.send("POST", "/v1/undo", &json!({})).0, "403");
+    assert_eq!(admin.send("POST", "/v1/undo", &json!({})).0, "200");
     until("the restored list to be read", has_rule);
 }
 
@@ -206,24 +205,23 @@ fn a_restored_backup_approves_no_file_and_the_zone_of_a_former_list_stays_privat
     let mut node = node.flag("--allow-transfer", "192.0.2.53");
     node.start();
     std::fs::write(scene.path("ads"), "ads.example\n").expect("the directory is ours");
-    node.told(&["block", "tracker.example"]);
-    node.told(&["record", "add", "rpz", &format!("ads.rpz-list TXT file://one{}", text(&scene.path("ads")))]);
+    // The file of a new zone names a list without approving it.
+    let apex = "$TTL 60\n@ SOA localhost. nobody.invalid. 1 3600 600 86400 300\n@ NS localhost.\n";
+    let other = format!("other.rpz-list.rpz. 60 TXT file://one{}\n", text(&scene.path("other")));
+    node.save("rpz", &format!("{apex}{other}"));
+    until("the conversion", || node.zone("rpz").is_some() && !node.told(&["zone", "show", "rpz"]).contains("rpz-list"));
+    node.told(&["blocklist", "add", "ads", text(&scene.path("ads"))]);
     until("the list to be read", || said_of(&node, &["zone", "show", "ads.list"]).contains("ads.example"));
-    node.told(&["record", "remove", "rpz", "ads.rpz-list TXT"]);
+    node.told(&["blocklist", "remove", "ads"]);
     assert!(dig(node.dns, &["ads.example.ads.list", "CNAME"]).contains("REFUSED"));
     assert_eq!(curl(&at, "/v1/zones/ads.list/show", &[]).0, "401");
 
-    // A dynamic update names a file without approving it.
+    // A dynamic update cannot name one, and an administrator who deploys the zone with that record does not approve it.
     node.told(&["access", "add", "127.0.0.0/8", "update", "rpz"]);
-    assert!(add_by_update(
-        &scene,
-        &node,
-        &format!("other.rpz-list.rpz 60 TXT file://one{}", text(&scene.path("other")))
-    ));
-    // Neither does an administrator who deploys the zone with that record.
+    assert!(!add_by_update(&scene, &node, other.replacen("other", "third", 1).trim()));
+    assert!(!said_of(&node, &["blocklist", "list"]).contains("third"));
     let deployed = scene.path("rpz.zone");
-    std::fs::write(&deployed, node.told(&["zone", "show", "rpz"]) + "more.example CNAME .\n")
-        .expect("the directory is ours");
+    std::fs::write(&deployed, format!("{apex}{other}more.example CNAME .\n")).expect("the directory is ours");
     node.told(&["apply", text(&deployed)]);
     node.told(&["backup", text(&scene.path("backup"))]);
     node.terminate();

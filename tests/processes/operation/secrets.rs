@@ -125,11 +125,10 @@ impl Search<'_> {
                 }
             }
             if *name == "edit" {
-                // An administrator's requests would approve these files.
                 self.planted.name_files_without_the_api();
                 self.planted.await_lists();
                 self.read_everything();
-                self.planted.remove_unapproved_lists();
+                self.planted.reject_saved_list();
             }
         }
     }

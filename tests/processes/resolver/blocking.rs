@@ -124,27 +124,6 @@ fn programs_block_names_and_keep_lists_groups_and_pauses() {
 }
 
 #[test]
-fn parallel_edits_of_the_records_of_a_device_all_apply_and_one_of_them_meets_an_expected_serial() {
-    let scene = Scene::new();
-    let node = &scene.serving_node("node1");
-    node.told(&["device", "set", "02:00:00:00:00:01", "tv"]);
-    let successes = |prefix: &str, options: &[&str]| {
-        let add = |number| {
-            let address = format!("02:00:00:00:{prefix}:0{number}");
-            node.ctl(&[&["record", "add", "rpz", "tv.rpz-device", "TXT", &address], options].concat()).status.success()
-        };
-        std::thread::scope(|scope| {
-            let threads = [1, 2, 3, 4, 5, 6].map(|number| scope.spawn(move || add(number)));
-            threads.into_iter().map(|thread| usize::from(thread.join().expect("it does not panic"))).sum::<usize>()
-        })
-    };
-    assert_eq!(successes("01", &[]), 6);
-    let log: Value = serde_json::from_str(&node.told(&["zone", "log", "rpz", "--json"])).expect("JSON");
-    assert_eq!(successes("02", &["--expect", &log["entries"][0]["serial"].to_string()]), 1);
-    assert_eq!(node.told(&["record", "list", "rpz", "tv.rpz-device"]).matches("02:00:00:00:").count(), 8);
-}
-
-#[test]
 fn a_bind_that_forwards_to_a_node_passes_its_blocks_on() {
     let scene = Scene::new();
     let mut node = scene.node("one").flag("--upstream", free_address()).flag("--log-queries", 1);

@@ -216,11 +216,6 @@ fn without_a_key_a_url_stays_and_the_command_says_so() {
     let url = format!("http://ann:{PASSWORD}@{}/hosts", free_address());
     let added = said(&node.ctl(&["blocklist", "add", "paid", &url]));
     assert!(added.contains("this cluster has no key") && !added.contains(PASSWORD), "{added}");
-    node.told(&["record", "add", "rpz", &format!("stored.rpz-list TXT {url}")]);
-    assert!(node.told(&["zone", "show", "rpz"]).contains(&url));
-    let port = node.dns.port().to_string();
-    let answer = said(&run("dig", &["@127.0.0.1", "-p", &port, "stored.rpz-list.rpz", "TXT"]));
-    assert!(answer.contains("REFUSED") && !answer.contains(PASSWORD), "{answer}");
     node.terminate();
 }
 
@@ -234,10 +229,12 @@ fn a_list_that_is_no_file_any_more_is_named_and_others_are_read() {
     assert!(run("mkfifo", &[text(&pipe)]).status.success());
     let refused = node.ctl(&["blocklist", "add", "pipe", text(&pipe)]);
     assert!(refused.status.code() == Some(2) && said(&refused).contains("is not a file"), "{refused:?}");
-    // As an earlier release stored it.
-    let subscription = format!("pipe.rpz-list 60 TXT \"file://n1{}\"", text(&pipe));
+    let replaced = scene.path("replaced");
+    std::fs::write(&replaced, "other.example\n").expect("it is ours");
     node.told(&["blocklist", "add", "ads", text(&ads)]);
-    node.told(&["record", "add", "rpz", &subscription]);
+    node.told(&["blocklist", "add", "pipe", text(&replaced)]);
+    std::fs::rename(&pipe, &replaced).expect("it is ours");
+    node.ctl(&["blocklist", "refresh"]);
     until("the problem to be named", || {
         let lists = node.told(&["blocklist", "list"]).split_whitespace().collect::<Vec<_>>().join(" ");
         lists.contains("no program writes into it") && lists.contains("ads 1 file://")

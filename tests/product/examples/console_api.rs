@@ -75,9 +75,6 @@ fn a_pause_can_leave_the_groups_alone() {
     assert_eq!(blocked(), [true, true]);
     node.run("undo");
     assert_eq!(blocked(), [true, false]);
-    // The records of the zone `rpz` do not have this pause.
-    node.told(&["record", "add", "rpz", "teens.rpz-group", "TXT", "127.0.0.9"]);
-    assert_eq!(blocked(), [true, false]);
 }
 
 #[test]

@@ -25,7 +25,6 @@ fn a_change_of_a_group_is_one_entry_in_the_history_of_rpz_which_zone_undo_and_ro
     let cluster = start(1);
     let node = &cluster.nodes[0];
     node.run("group add kids 127.0.0.2");
-    let first = newest(node);
     node.run("block games.example --group kids");
     node.run("group add kids 127.0.0.3");
     let second = newest(node);
@@ -34,54 +33,9 @@ fn a_change_of_a_group_is_one_entry_in_the_history_of_rpz_which_zone_undo_and_ro
     assert_eq!(node.run("change list").matches("group kids").count(), 2);
     assert!(node.lookup("kids.rpz-group.rpz.", "TXT").is_empty() && is_blocked(node, 3));
 
-    assert_eq!(
-        node.run(&format!("zone diff rpz {}", first["serial"])).lines().last(),
-        Some("+group kids: clients 127.0.0.3/32")
-    );
     node.run("group add kids 127.0.0.4");
-    assert!(node.run(&format!("zone undo rpz {}", second["serial"])).contains("~ group kids changed"));
-    assert!(!is_blocked(node, 3) && is_blocked(node, 4));
-    for line in ["pause 1h --group kids", "group add guests 127.0.0.9", "group remove guests"] {
-        node.run(line);
-    }
-    node.run(&format!("zone rollback rpz {} --yes", first["serial"]));
-    assert!(is_blocked(node, 2) && !is_blocked(node, 4));
-    node.run("undo");
-    assert!(!is_blocked(node, 2) && node.run("group list").contains("127.0.0.4"));
-
-    // A rollback leaves the zone with the rules of a group, and they do not prevent the undo of a new group.
-    node.run("zone rollback rpz 1 --yes");
-    assert!(node.run("group add kids 127.0.0.2").contains("it keeps 1 rule of an earlier group"));
-    node.run("undo");
-}
-
-#[test]
-fn an_undo_returns_a_moved_group_to_the_zone_and_refuses_an_edit_of_its_former_records() {
-    let cluster = start(1);
-    let node = &cluster.nodes[0];
-    node.run("block ads.example");
-    node.run("record add rpz kids.rpz-group TXT 127.0.0.2");
-    node.run("block games.example --group kids");
-    node.run("group remove kids");
-    node.run("undo");
-    assert!(is_blocked(node, 2));
-    node.run("record add rpz kids.rpz-group TXT 127.0.0.3");
-    let by_hand = newest(node);
-    node.run("group add kids 127.0.0.4");
-    let moved = newest(node);
-    assert_eq!(node.lookup("kids.rpz-group.rpz.", "TXT"), [""; 0]);
-
-    let refused = node.ctl(&["undo", &by_hand["number"].to_string()]);
-    assert!(!refused.is_ok() && is_blocked(node, 3), "{}", refused.said());
-    assert!(node.run(&format!("zone undo rpz {}", by_hand["serial"])).contains("= group kids was changed later"));
-    node.run("group add kids 127.0.0.5");
-    let later = newest(node);
-    assert!(!node.ctl(&["undo", &moved["number"].to_string()]).is_ok() && is_blocked(node, 5));
-    node.run(&format!("undo {}", later["number"]));
-    node.run(&format!("undo {}", moved["number"]));
-    node.run(&format!("undo {}", by_hand["number"]));
-    assert!(is_blocked(node, 2) && !node.lookup("kids.rpz-group.rpz.", "TXT").is_empty());
-    assert!(!node.run("group list").contains("127.0.0.3") && !node.run("group list").contains("127.0.0.4"));
+    node.run(&format!("undo {}", second["number"]));
+    assert!(is_blocked(node, 2) && !is_blocked(node, 3) && is_blocked(node, 4));
 }
 
 #[test]
@@ -105,7 +59,7 @@ fn clients_merge_and_two_sources_of_a_list_are_a_conflict_after_a_partition() {
 }
 
 #[test]
-fn groups_go_and_return_with_the_zone_rpz_and_an_undo_leaves_no_group_without_its_device() {
+fn an_undo_leaves_no_group_without_its_device() {
     let cluster = start(1);
     let node = &cluster.nodes[0];
     node.run("device set 127.0.0.2 tablet");
@@ -120,28 +74,17 @@ fn groups_go_and_return_with_the_zone_rpz_and_an_undo_leaves_no_group_without_it
     }
     assert!(!node.run("group list").contains("kids"));
     node.run("undo");
-    node.run("zone remove rpz --yes");
-    assert!(!node.run("group list").contains("kids") && !node.ctl(&["group", "remove", "kids"]).is_ok());
-    node.run("undo");
     assert!(is_blocked(node, 2));
 }
 
 #[test]
 fn an_undo_keeps_the_clients_that_another_node_has_added_concurrently() {
     let cluster = start(2);
-    for line in ["block ads.example", "record add rpz kids.rpz-group TXT 127.0.0.2", "block games.example --group kids"]
-    {
+    for line in ["group add kids 127.0.0.2", "block games.example --group kids"] {
         cluster.nodes[0].run(line);
     }
     cluster.partition([&["group add kids 127.0.0.3", "undo"], &["group add kids 127.0.0.4"]]);
     assert!(cluster.running().all(|node| is_blocked(node, 4) && !node.run("group list").contains("127.0.0.3")));
-
-    cluster.nodes[0].run("group add kids 127.0.0.5");
-    cluster.partition([&["zone remove rpz --yes"], &["group add kids 127.0.0.6"]]);
-    let changes: Value = serde_json::from_str(&cluster.nodes[0].run("change list --json")).expect("JSON");
-    let deletion = changes.as_array().and_then(|all| all.iter().find(|change| change["what"] == "deleted"));
-    cluster.nodes[0].run(&format!("undo {}", deletion.expect("it is listed")["number"]));
-    assert!([2, 5, 6].into_iter().all(|client| is_blocked(&cluster.nodes[0], client)));
 }
 
 #[test]

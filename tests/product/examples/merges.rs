@@ -145,23 +145,6 @@ fn the_zone_of_a_group_goes_with_it_although_its_first_rule_is_concurrent() {
 }
 
 #[test]
-fn the_rules_that_a_group_took_over_in_a_merge_stay_after_the_undo_of_that_group() {
-    for undo in ["zone undo rpz 4", "zone rollback rpz 3 --yes"] {
-        let cluster = Cluster::start(2);
-        let (node, add) = (&cluster.nodes[1], format!("group add kids {TABLET}"));
-        node.run(&add);
-        cluster.run_apart(["block games.example --group kids", &format!("group remove kids\n{add}")]);
-        until("the group's rule", || node.told(&["block", "--group", "kids"]).contains("games.example"));
-        assert!(node.ctl(&Vec::from_iter(undo.split(' '))).said().contains("have no effect"), "{undo}");
-        // The deletion of any zone makes the nodes look for unused ones.
-        node.run(&format!("zone remove {ORIGIN} --yes"));
-        cluster.await_equal();
-        node.run(&add);
-        assert!(node.told(&["block", "--group", "kids"]).contains("games.example"), "{undo}");
-    }
-}
-
-#[test]
 fn concurrent_replacements_of_a_local_name_or_a_probe_are_a_conflict_and_additions_are_none() {
     let cluster = Cluster::start(2);
     cluster.run_apart([

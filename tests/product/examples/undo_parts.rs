@@ -193,15 +193,6 @@ fn a_view_or_a_device_name_that_is_in_use_is_not_undone() {
 }
 
 #[test]
-fn the_zone_undo_of_two_clients_removes_the_one_that_remains() {
-    let node = &start();
-    node.run_all("group add kids 127.0.0.2\nblock games.example --group kids\ngroup add kids 127.0.0.3 127.0.0.4");
-    let serial = node.serial("rpz").expect("a serial");
-    node.run_all(&format!("group remove kids 127.0.0.4\nzone undo rpz {serial}"));
-    assert_eq!([2, 3, 4].map(|it| node.blocks(&format!("127.0.0.{it}"), "games.example", &[])), [true, false, false]);
-}
-
-#[test]
 fn another_node_undoes_the_change_that_has_created_a_zone() {
     let Cluster { nodes, .. } = Cluster::start_each(3, |_| forwarding());
     nodes[0].run("block ads.example");
@@ -213,17 +204,12 @@ fn another_node_undoes_the_change_that_has_created_a_zone() {
 #[test]
 fn zone_undo_leaves_what_a_later_change_has_added_again() {
     let node = &start();
-    for (zone, add, remove, listing) in [
-        (ORIGIN, "record add example.test x A 192.0.2.1", "record remove example.test x A", "zone show example.test"),
-        ("rpz", "group add kids 192.0.2.1", "group remove kids", "group list"),
-    ] {
-        node.run(add);
-        let serial = node.zone(zone).expect("the zone")["serial"].clone();
-        node.run_all(&format!("{remove}\n{add}"));
-        let before = node.run(listing);
-        assert!(node.run(&format!("zone undo {zone} {serial}")).contains("stay"));
-        assert_eq!(node.run(listing), before);
-    }
+    let add = "record add example.test x A 192.0.2.1";
+    node.run(add);
+    let serial = node.serial(ORIGIN).expect("a serial");
+    node.run_all(&format!("record remove example.test x A\n{add}"));
+    assert!(node.run(&format!("zone undo {ORIGIN} {serial}")).contains("stay"));
+    assert_eq!(node.lookup("x.example.test.", "A"), ["192.0.2.1"]);
 }
 
 #[test]

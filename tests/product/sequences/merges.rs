@@ -250,7 +250,7 @@ fn may_be_lost(fact: &Fact, change: &Change, former: &Facts, later: &[&Change], 
         // The removal of a secondary zone leaves an adopted or new zone with its name.
         let is_spared = |owner: &Fact| owner.table == "secondary" && ["zone", "record"].contains(&fact.table);
         it.removed.0.iter().any(|owner| depends_on(fact, owner) && !is_spared(owner))
-            || POLICY.contains(&fact.table) && it.command.contains("remove rpz")
+            || fact.table == "rule" && it.command.contains("remove rpz")
             || fact.scope.contains('@') && it.verb == "zone remove" && it.command.contains("--view")
     };
     let writes_key = |it: &&Change| it.removed.0.iter().chain(&it.added.0).any(|other| other.has_key_of(fact));

@@ -239,8 +239,8 @@ impl NodeState {
     fn stage_deletion(&mut self, zone: &Name, source: &EditSource) -> Result<Staged, CommandError> {
         let (mut source, zones, deletion) = (self.signed(source), self.served(), self.deletion(zone));
         let has_notes = !zone_notes(&zones, zone).is_empty() || !rrset_notes(&zones, zone).is_empty();
-        if *zone == policy_zone() || has_notes {
-            // Its notes, or its groups, devices, lists and pauses, go with it as one change.
+        if has_notes {
+            // Its notes go with it as one change.
             let (purpose, now) = (format!("deletion-{}", zone_label(zone)), self.out.now().wall_ms);
             source.request.get_or_insert_with(|| ClientRequest::of_set(&purpose, now));
         }

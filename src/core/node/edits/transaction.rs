@@ -6,9 +6,7 @@ use std::sync::Arc;
 
 use super::waiter::Waiter;
 use super::{Edits, Expected, detailed, refusal};
-use crate::blocking::{
-    BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, imported_zone, policy_zone, zone_of_removed,
-};
+use crate::blocking::{BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, policy_zone, zone_of_removed};
 use crate::cluster_state::{ClusterChange, EntryChange, EntryDraft};
 use crate::node::state::NodeState;
 use crate::node::{Applied, Command, CommandError, Declare, Detail, Part, Ticket, Transaction};
@@ -33,6 +31,7 @@ struct Draft<'s> {
     by: Author,
     /// Whether the transaction changes the configuration. The note of an undo then describes that too.
     has_rows: bool,
+    is_conversion: bool,
     staged: Vec<Staged>,
     results: Vec<PartResult>,
 }
@@ -50,8 +49,10 @@ impl Edits {
         }
         let (by, policies) = (state.author(&transaction.source), self.blocking_draft(state));
         let has_rows = transaction.parts.iter().any(|part| part.zone() == catalog_name());
+        let is_conversion =
+            transaction.parts.iter().any(|part| part.blocking_change() == Some(&BlockingChange::Convert));
         let dry_run = transaction.dry_run;
-        let mut draft = Draft { state, dry_run, by, has_rows, staged: Vec::new(), results: Vec::new() };
+        let mut draft = Draft { state, dry_run, by, has_rows, is_conversion, staged: Vec::new(), results: Vec::new() };
         let outcome = draft.stage(&transaction.parts, policies);
         let Draft { mut staged, results, .. } = draft;
         let previewed = staged.iter().filter(|_| dry_run).flat_map(Staged::batches);
@@ -216,16 +217,12 @@ impl Draft<'_> {
             self.edit_policy(&zone, edit).map_err(|reason| in_part(parts, &zone, reason))?;
         }
         if entries.changes_policy() {
-            self.log_in(policy_zone(), self.by.source.clone().or_noted(policy_note.clone()))?;
+            self.log_policy_change(self.by.source.clone().or_noted(policy_note.clone()))?;
         }
         let (edits, note) =
             entries.finish().map_err(|refused| in_part(parts, &catalog_name(), CommandError::Decision(refused)))?;
         let is_requested = !edits.is_empty() && parts.iter().any(|part| part.entry_change().is_some());
         catalog.extend(edits);
-        if is_requested && parts.iter().any(|part| part.zone() == imported_zone()) {
-            let source = self.by.source.clone().or_noted("local names changed".to_owned());
-            self.log_in(imported_zone(), source)?;
-        }
         if is_requested {
             let detail = Detail { said: vec![ChangeOutcome::Done(format!("{note}\n"))], ..Detail::default() };
             self.results.push(PartResult { zone: catalog_name(), changed: true, detail });
@@ -253,14 +250,17 @@ impl Draft<'_> {
             self.results.push(PartResult { zone: zone.clone(), changed: true, detail });
             return Ok(());
         }
-        self.edit(zone, &changes, EditMode::InOrder, None, &self.by.source.clone().or_noted(note))?;
+        // Declared records that the node itself removes are no drift.
+        let declaring = EditTerms { is_declaring: true, ..EditTerms::default() };
+        let mode = if self.is_conversion { EditMode::OnTerms(&declaring) } else { EditMode::InOrder };
+        self.edit(zone, &changes, mode, None, &self.by.source.clone().or_noted(note))?;
         self.results.last_mut().into_iter().for_each(|result| result.detail.said.clone_from(&said));
         Ok(())
     }
 
-    /// Raises the serial of a zone, unless it is edited anyway. The history of `rpz` has an entry for each change of blocking, and that
-    /// of `imported` for each change of local names that was written as an edit of it.
-    fn log_in(&mut self, zone: Name, source: EditSource) -> Result<(), CommandError> {
+    /// Raises the serial of `rpz`, unless it is edited anyway. Its history has an entry for each change of blocking.
+    fn log_policy_change(&mut self, source: EditSource) -> Result<(), CommandError> {
+        let zone = policy_zone();
         let position = self.results.iter().position(|result| result.zone == zone);
         let serial = self.state.replica.serving(&zone).map(|zone| served_serial(zone.state().serial() + 1));
         if serial.is_none() || position.is_some_and(|position| self.results[position].changed) {

@@ -26,7 +26,6 @@ pub(crate) struct ZoneShowArgs {
 pub(crate) fn show(args: &ZoneShowArgs) -> Result<Exit, CommandFailure> {
     let call = SHOW.of(&args.origin).maybe("at", args.at).maybe("incarnation", args.incarnation.as_deref());
     let version = args.control.ask(call.flag("signed", args.signed))?;
-    version.warning.iter().for_each(warn);
     args.json.print(&version, || version.text.clone())?;
     Ok(Exit::Ok)
 }

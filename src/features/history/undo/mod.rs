@@ -12,4 +12,3 @@ mod revert;
 pub(crate) mod routes;
 mod rows;
 pub(crate) mod zone_edit;
-pub(crate) mod zone_undo;

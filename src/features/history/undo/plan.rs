@@ -89,7 +89,7 @@ fn has_only_notes(delta: &ZoneDelta) -> bool {
 }
 
 /// Whether a change adds a record with a URL that no cluster key decrypts.
-pub(super) fn has_locked_url(change: &Change, sealer: &KeySealer) -> bool {
+fn has_locked_url(change: &Change, sealer: &KeySealer) -> bool {
     let Change::Add(record) = change else { return false };
     let text = rdata::joined_strings(record.rdata.as_wire()).filter(|_| record.rtype == RecordType::TXT);
     text.is_some_and(|text| sealer.open_url(&text).is_none())
@@ -273,11 +273,10 @@ impl Planner<'_> {
         let now = zones.state().blocking();
         if let Some(row) = zones.state().moved_rows(zone, self.rows, edit, revert).first() {
             return Err(not_undone(format_args!(
-                "{row} has moved between the zone rpz and the configuration since; undo the later change first, or make the opposite change"
+                "{row} was converted from records of the zone rpz since; make the opposite change with its command"
             )));
         }
-        let reversals =
-            self.rows.clone().of_zone(&policy_zone()).inverse(zones.state().tables()).map_err(not_undone)?;
+        let reversals = self.rows.clone().of_policy().inverse(zones.state().tables()).map_err(not_undone)?;
         let rows = Vec::from_iter(reversals.into_iter().map(|reversal| reversal.change));
         let after = zones.state().blocking_after(&rows, revert).map_err(|error| not_undone(error.with_remedy()))?;
         if let Some(problem) =

@@ -5,16 +5,28 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::Deserialize;
 
-use super::zone_undo::ZoneUndo;
 use crate::admin::api_request::{ApiRequest, post};
-use crate::admin::{ApiError, Caller, parse_origin};
+use crate::admin::{ApiError, Caller, not_undone, parse_origin};
 use crate::blocking::policy_zone;
-use crate::cluster::{by, id_of, versions};
+use crate::cluster::{by, id_of, request_of, source_of, versions};
 use crate::features::history::state::{Ctx, HistoryFeature};
 use crate::inquiry::{By, EditId, FindSerial, KnownEdit};
-use crate::replica::{Cause, HistoryEntry};
-use crate::transaction::Edited;
-use crate::zone::{Name, RevertedEdit, served_serial};
+use crate::node::{Part, Transaction};
+use crate::replica::{Cause, ChangeKind, EditSource, EditTerms, HistoryEntry, Hlc};
+use crate::tables::{has_old_forms, is_policy_cell};
+use crate::transaction::{CommitOptions, Edited, PartsOrigin, WarningCode};
+use crate::zone::{Change, Name, RevertedEdit, catalog_name, served_serial};
+
+/// The changes that revert edits of a zone.
+pub(crate) struct ZoneUndo {
+    pub(crate) zone: Name,
+    pub(crate) records: Vec<Change>,
+    pub(crate) note: String,
+    /// The id of the change, if all of it in this zone is reverted.
+    pub(crate) undoes: Option<String>,
+    /// The time of the edit, if it is a single one.
+    pub(crate) reverts: Option<Hlc>,
+}
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(crate) struct UndoQuery {
@@ -40,16 +52,26 @@ pub(crate) async fn undo(
     let origin = parse_origin(&origin)?;
     let ([before, after], entry) = shared.find_edit(&origin, query.serial, query.log_of.as_deref()).await?;
     let found = versions(&shared.cluster, &origin, [Some(before), Some(after)]).await?;
-    let edit = if origin == policy_zone() { found[0].diff(&found[1]) } else { Vec::new() };
+    if has_old_forms(&found[0], &found[1], shared.cluster.zones.load().state().tables())
+        || shared.has_policy_rows(&entry).await?
+    {
+        return Err(not_undone(format_args!(
+            "that edit has changed groups, devices, lists, pauses or local names; `grapevine undo --id {}` reverts it",
+            entry.change_id().unwrap_or_default()
+        )));
+    }
     let later = shared.later_changes(&origin, &entry).await?;
     let (RevertedEdit { changes, stays }, warning) = shared.revert(found, &entry, &later, &caller).await?;
-    let mut undo = ZoneUndo::new(origin.clone(), changes, format!("undo of serial {after}"));
-    undo.undoes = entry.change_id().filter(|_| stays.is_empty());
-    undo.reverts = if let Cause::Edit(made) = &entry.cause { Some(made.hlc) } else { None };
-    undo.report.warnings.extend(warning);
-    shared.undo_rows(&mut undo, &caller, &entry, &edit).await?;
+    let undo = ZoneUndo {
+        zone: origin.clone(),
+        records: changes,
+        note: format!("undo of serial {after}"),
+        undoes: entry.change_id().filter(|_| stays.is_empty()),
+        reverts: if let Cause::Edit(made) = &entry.cause { Some(made.hlc) } else { None },
+    };
     let mut edited = shared.apply_zone_undo(undo, &caller, query.dry_run.is_some_and(|value| value != "false")).await?;
-    edited.stays.splice(..0, stays.iter().map(|(owner, rtype)| format!("{owner} {rtype}")));
+    edited.warn(WarningCode::UndoConsequence.about(&origin, warning));
+    edited.stays.extend(stays.iter().map(|(owner, rtype)| format!("{owner} {rtype}")));
     Ok(Json(edited))
 }
 
@@ -59,6 +81,37 @@ fn edit_of(entry: &HistoryEntry) -> Option<(EditId, By)> {
 }
 
 impl HistoryFeature {
+    /// Returns the result for the zone.
+    pub(crate) async fn apply_zone_undo(
+        &self,
+        undo: ZoneUndo,
+        caller: &Caller,
+        dry_run: bool,
+    ) -> Result<Edited, ApiError> {
+        let ZoneUndo { zone, records, note, undoes, reverts } = undo;
+        let terms = EditTerms { reverts, ..self.terms_of_undo(&zone, &records) };
+        let parts = vec![Part::Records { zone: zone.clone(), changes: records, serial: None, terms }];
+        let mut source = EditSource { kind: ChangeKind::Rollback, note, ..source_of(caller) };
+        if let Some(id) = undoes {
+            source.request = Some(request_of(None, id.as_bytes())?);
+        }
+        let options = CommitOptions { origin: PartsOrigin::ZoneUndo, ..CommitOptions::default() };
+        Ok(self
+            .transactions
+            .commit_with(caller, Transaction { parts, dry_run, source }, options)
+            .await?
+            .into_zone(&zone))
+    }
+
+    /// Whether an edit of the zone `rpz` stands for a change of groups, devices, lists or pauses.
+    async fn has_policy_rows(&self, edit: &HistoryEntry) -> Result<bool, ApiError> {
+        let Some(key) = edit.set_key().filter(|_| edit.zone == policy_zone()) else { return Ok(false) };
+        let entries = self.cluster.entries_of_set(key, Some(&catalog_name())).await?;
+        let mut records =
+            entries.iter().flat_map(|(_, entry)| &entry.delta).flat_map(|it| it.removed.iter().chain(&it.added));
+        Ok(edit.removed + edit.added == 0 || records.any(|record| is_policy_cell(record.owner.as_wire())))
+    }
+
     async fn entry_with_serial(&self, zone: &Name, serial: u32) -> Result<Option<HistoryEntry>, ApiError> {
         let visit = |_, entry: HistoryEntry| (entry.after.map(served_serial) == Some(serial)).then_some(entry);
         self.cluster.search_history(Some(zone), None, visit).await

@@ -43,9 +43,9 @@ impl Imported {
         if domains.len() + exceptions.len() + names.iter().map(|name| self.names[name].len()).sum::<usize>()
             > MAX_RECORDS
         {
-            let why = "they are in the policy zone `imported` instead, and hide the public records of all types";
             self.report.begin_key(&format!("more than {MAX_RECORDS} local records"));
-            self.report.note(why);
+            self.report.lose("one change cannot add so many local names; split the file, or put them into a zone");
+            self.names.retain(|name, _| !names.contains(name) && !generated.contains(name));
             return Vec::new();
         }
         let blocked = self.local_only.iter().filter(|domain| !only.contains(domain)).count();

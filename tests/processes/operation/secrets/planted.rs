@@ -173,28 +173,25 @@ impl Planted {
         self.plant("the query log and the devices", "marker-queried");
     }
 
-    /// Names local files by a dynamic update, by a zone file, and in a zone file.
+    /// Tries to name local files by a dynamic update, by a zone file, and in a zone file.
     pub(super) fn name_files_without_the_api(&self) {
         let (private, script) = (text(&self.private_file), self.scene.path("update"));
         let update = format!("update add updated.rpz-list.rpz 60 TXT \"file://one{private}\"");
         fs::write(&script, format!("server 127.0.0.1 {}\nzone rpz\n{update}\nsend\n", self.node.dns.port()))
             .expect("it is ours");
         let updated = run("nsupdate", &["-y", &format!("hmac-sha256:acme:{TSIG_SECRET}"), text(&script)]);
-        assert!(updated.status.success(), "{}", said(&updated));
-        until("the file to have the update", || self.node.read_file("rpz").contains("updated.rpz-list"));
+        assert!(!updated.status.success(), "{}", said(&updated));
         self.node.sed("rpz", &format!("$a saved.rpz-list.rpz. 60 IN TXT \"file://one{private}\""));
         symlink(self.scene.path("key"), self.node.zones.join("key.inc")).expect("a link");
         self.node.save("including.test", &format!("{}$INCLUDE key.inc\n", ZONE.replace(ORIGIN, "including.test")));
         until("both files to be read", || {
-            let lists = self.node.told(&["blocklist", "list"]);
-            lists.contains("updated")
-                && lists.contains("saved")
-                && self.node.status()["held"].to_string().contains("including.test")
+            let held = self.node.status()["held"].to_string();
+            held.contains("grapevine blocklist add") && held.contains("including.test")
         });
     }
 
-    pub(super) fn remove_unapproved_lists(&self) {
-        ["updated", "saved"].iter().for_each(|list| drop(self.node.told(&["blocklist", "remove", list])));
+    pub(super) fn reject_saved_list(&self) {
+        self.node.told(&["zone", "reject", "rpz"]);
     }
 
     /// Waits until the node has tried to read each list.

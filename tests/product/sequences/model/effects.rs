@@ -1,7 +1,7 @@
 //! The effect that the manual gives each command, if it succeeds.
 
 use super::Lease;
-use crate::sequences::facts::{Fact, Facts, ODD_TTL, OF_ZONE, POLICY, fact};
+use crate::sequences::facts::{Fact, Facts, ODD_TTL, OF_ZONE, fact};
 use crate::sequences::step::Words;
 
 /// The access rule that only the PowerDNS API sets. It ends with its zone.
@@ -113,7 +113,7 @@ impl Prediction {
         // The properties are in the catalog zone, and a consumed catalog has members.
         self.leave_open(&["property", "secondary"], "");
         if scope == "rpz." {
-            self.leave_open(POLICY, "");
+            self.leave_open(&["rule"], "");
         }
     }
 
@@ -166,7 +166,7 @@ impl Prediction {
                 self.put("zone", &scope(origin), "", "");
                 self.leave_open(&["record"], &scope(origin));
             }
-            ["zone", "rollback" | "undo", "rpz" | "rpz.", ..] => self.leave_open(POLICY, ""),
+            ["zone", "rollback" | "undo", "rpz" | "rpz.", ..] => self.leave_open(&["rule"], ""),
             ["zone", "rollback" | "undo", origin, ..] => {
                 self.leave_open(&["record"], &scope(origin));
                 self.leave_open(&["rule", "property"], "");

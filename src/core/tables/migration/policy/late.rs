@@ -1,4 +1,4 @@
-//! Changes of a row that were concurrent with its conversion into records: by an undo of its move, or by release e8373fd for an older node.
+//! Changes of a row that were concurrent with its conversion into records: by an undo of its move, or by an earlier release.
 //!
 //! The conversion leaves a marker in the table. Cells that arrive beside it apply on top of the records, until a node stores the result.
 

@@ -1,27 +1,16 @@
 //! Stores rows of the blocking configuration in their tables, and deletes their records.
 
-use std::collections::BTreeSet;
-
 use super::late::marker;
 use super::{PolicyRecord, PolicyRecords};
-use crate::blocking::{EXEMPT, Group, GroupMember, ListRefresh, Pause, Subscription, policy_zone};
+use crate::blocking::{Group, ListRefresh, Pause, Subscription, policy_zone};
 use crate::devices::Device;
 use crate::tables::{Kind, RowChange, RowId, TableDraft, TableError, Trouble};
-use crate::zone::rdata::txt;
 use crate::zone::{Change, Rdata, RecordKey, RecordType};
 
-/// The TTL of new records in seconds.
-pub(super) const TTL: u32 = 300;
-
-/// A kind that release 135870b stores in the zone `rpz`.
+/// A kind that earlier releases store in the zone `rpz`.
 pub trait PolicyKind: Kind + PartialEq {
     /// The records of the row with a key.
     fn records(key: &str) -> Vec<PolicyRecord<'_>>;
-
-    /// The words of its records, if the row is a set of clients.
-    fn words(&self) -> Option<BTreeSet<String>> {
-        None
-    }
 }
 
 /// See the module.
@@ -42,9 +31,6 @@ impl<'d> PolicyWriter<'d> {
         let (id, origin) = (RowId::of::<K>(key), policy_zone());
         let tables = self.rows.tables().clone();
         let (has_row, is_late) = (tables.has_key(&id), tables.has_trouble::<K>(key, Trouble::Late));
-        if !has_row && !is_late && before.is_some() && before == after {
-            return Ok(());
-        }
         for owner in K::records(key).into_iter().filter_map(|record| record.owner(&origin)) {
             let rrset = self.records.zone.as_ref().and_then(|zone| zone.rrset(&owner, RecordType::TXT));
             let key = |rdata| RecordKey { owner: owner.clone(), rtype: RecordType::TXT, rdata: Rdata::new(rdata) };
@@ -69,11 +55,6 @@ impl<'d> PolicyWriter<'d> {
     }
 }
 
-/// The TXT data of one word, which may be empty.
-pub(super) fn word_record(word: &str) -> Rdata {
-    if word.is_empty() { Rdata::new([0].as_slice()) } else { txt(&[word]) }
-}
-
 impl PolicyKind for Subscription {
     fn records(key: &str) -> Vec<PolicyRecord<'_>> {
         vec![PolicyRecord::Source(key), PolicyRecord::Allows(key), PolicyRecord::Scope(key), PolicyRecord::Hours(key)]
@@ -90,19 +71,11 @@ impl PolicyKind for Group {
     fn records(key: &str) -> Vec<PolicyRecord<'_>> {
         vec![PolicyRecord::Group(key)]
     }
-
-    fn words(&self) -> Option<BTreeSet<String>> {
-        Some(self.clients.iter().map(GroupMember::to_string).chain(self.is_exempt.then(|| EXEMPT.to_owned())).collect())
-    }
 }
 
 impl PolicyKind for Device {
     fn records(key: &str) -> Vec<PolicyRecord<'_>> {
         vec![PolicyRecord::Device(key)]
-    }
-
-    fn words(&self) -> Option<BTreeSet<String>> {
-        Some(self.addresses.iter().map(GroupMember::short_text).collect())
     }
 }
 

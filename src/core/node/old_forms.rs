@@ -1,0 +1,103 @@
+//! Converts the groups, devices, lists, pauses and local names that earlier releases store as records, and refuses new ones.
+
+use super::state::NodeState;
+use super::{Command, CommandError, Declare, DirectEdit, Edit, Node, Part, Transaction};
+use crate::blocking::{BlockingChange, imported_zone, policy_zone};
+use crate::cluster_state::EntryChange;
+use crate::membership::CONVERSION_LEVEL;
+use crate::replica::{ClientRequest, EditOrigin, EditSource};
+use crate::tables::{imported_names, screen_changes, screen_zone};
+use crate::zone::{Change, Name, Zone, catalog_name};
+
+/// The versions of the catalog, of `rpz` and of `imported`.
+pub(super) type ScannedVersions = [Option<[u8; 8]>; 3];
+
+impl Node {
+    /// Converts the old forms, if this node is the one to do it. A concurrent removal of a record would not affect its row,
+    /// so all members must be in sync.
+    pub(super) fn convert_old_forms(&mut self) {
+        let state = &self.state;
+        let version = |origin: Name| Some(state.replica.serving_or_catalog(&origin)?.snapshot().version());
+        let versions = [catalog_name(), policy_zone(), imported_zone()].map(version);
+        if versions == self.scanned
+            || versions[1..] == [None, None]
+            || state.level() < CONVERSION_LEVEL
+            || !state.can_do_upkeep()
+            || !state.owns(&"tables")
+            || !self.is_in_sync_with_all()
+        {
+            return;
+        }
+        self.scanned = versions;
+        let (state, mut conversions) = (&mut self.state, Vec::new());
+        if state.editable(&policy_zone()).is_some() && self.edits.blocking(state).rows.convertible().next().is_some() {
+            conversions.push(("rows", vec![Part::Config(BlockingChange::Convert.into())]));
+        }
+        let tables = state.tables().clone();
+        if let Some((removals, names)) = state.editable(&imported_zone()).map(|zone| imported_names(zone, &tables))
+            && !removals.is_empty()
+        {
+            conversions
+                .push(("names", vec![Part::records(imported_zone(), removals), EntryChange::Local(names).into()]));
+        }
+        for (what, parts) in conversions {
+            let request = Some(ClientRequest::of_set(&format!("conversion-{what}"), state.out.now().wall_ms));
+            let source = EditSource { request, ..EditSource::system("records of an earlier release converted") };
+            self.edits.enqueue(state, None, Command::Commit(Transaction::new(parts, source)));
+        }
+    }
+}
+
+impl NodeState {
+    fn editable(&self, origin: &Name) -> Option<&Zone> {
+        self.replica.serving(origin).filter(|_| !self.replica.is_whole(origin)).map(|zone| &**zone.snapshot())
+    }
+
+    /// Refuses a client's command that writes old forms, and drops those that only repeat rows. An undo may restore them, and the
+    /// file of a new zone may have them. They are then converted.
+    pub(super) fn screen_old_forms(&mut self, command: &mut Command) -> Result<(), CommandError> {
+        let is_new = |source: &EditSource| source.origin != EditOrigin::System && !source.kind.is_revert();
+        match command {
+            Command::Edit(edit) | Command::Amend(edit) | Command::Direct(DirectEdit { edit, .. })
+                if is_new(&edit.source) =>
+            {
+                let Edit { zone, changes, .. } = edit;
+                self.screen_edit(zone, changes)
+            }
+            Command::Create { content, source } | Command::Declare(Declare { content, source, .. })
+                if is_new(source) && (source.origin != EditOrigin::File || !self.is_new(content.origin())) =>
+            {
+                self.screen_content(content)
+            }
+            Command::Commit(Transaction { parts, source, .. }) if is_new(source) => {
+                parts.iter_mut().try_for_each(|part| match part {
+                    Part::Records { zone, changes, .. } => self.screen_edit(zone, changes),
+                    Part::Create(content) | Part::Declare(Declare { content, .. }) => self.screen_content(content),
+                    _ => Ok(()),
+                })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn screen_edit(&mut self, zone: &Name, changes: &mut Vec<Change>) -> Result<(), CommandError> {
+        if !is_screened(zone) {
+            return Ok(());
+        }
+        let tables = self.tables().clone();
+        screen_changes(zone, self.editable(zone), changes, &tables).map_err(CommandError::Invalid)
+    }
+
+    fn screen_content(&mut self, content: &mut Zone) -> Result<(), CommandError> {
+        if !is_screened(content.origin()) {
+            return Ok(());
+        }
+        let tables = self.tables().clone();
+        screen_zone(self.editable(content.origin()), content, &tables).map_err(CommandError::Invalid)
+    }
+}
+
+/// Spares the edits of other zones the cost of reading the tables.
+fn is_screened(zone: &Name) -> bool {
+    *zone == policy_zone() || *zone == imported_zone()
+}
