@@ -16,7 +16,7 @@ pub(crate) mod spec;
 mod table;
 mod zone_arg;
 
-pub(crate) use age::{ago, span};
+pub(crate) use age::ago;
 pub(crate) use changes::{WaitArgs, ask_policy, change_policy, change_set, os_user, parse_timeout};
 pub(crate) use confirm::ConfirmArgs;
 pub(crate) use control::{ControlArgs, JsonArgs, OutputArgs, ask};

@@ -3,7 +3,6 @@
 //! The order of edits does not depend on them. TSIG keys, signatures, certificates and the times in the history do.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use super::handle::Cluster;
 use super::members::{ANSWER_TIME, MemberReply};
@@ -34,7 +33,7 @@ impl Cluster {
 /// The clocks that differ from the majority. With only two, it is unknown which one is wrong.
 pub(crate) fn differing(clocks: &BTreeMap<String, i64>) -> Vec<String> {
     let differs = |one: i64, other: i64| one.saturating_sub(other).unsigned_abs() > MAX_DIFFERENCE_MS;
-    let time = |ms: i64| span(Duration::from_secs((ms.unsigned_abs() + 500) / 1000));
+    let time = |ms: i64| span((ms.unsigned_abs() + 500) / 1000);
     if let [(one, first), (other, second)] = clocks.iter().collect::<Vec<_>>()[..] {
         let difference = first.saturating_sub(*second);
         let text = format!("the clocks of {one} and {other} differ by {}: {REMEDY}", time(difference));

@@ -12,13 +12,10 @@ use super::settings::SETTINGS;
 use super::{ConfigError, ConfigErrors, SettingPlace};
 use crate::named_file::read_soon;
 use crate::private_file;
-use crate::text::legible;
+use crate::text::decoded;
 
 /// The longest configuration file, and the longest file of a setting. Some have routes for a hundred thousand domains.
 pub(super) const MAX_BYTES: u64 = 64 << 20;
-
-/// Above this difference nobody has meant the other word.
-const MAX_DISTANCE: usize = 30;
 
 /// The text of a file.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -59,14 +56,11 @@ impl ConfigText {
 
     /// Takes a file as any editor saves it.
     fn decode(path: &Path, bytes: &[u8]) -> Result<ConfigText, ConfigErrors> {
-        let text = String::from_utf8(legible(bytes).into_owned()).map_err(|error| {
-            let valid = error.utf8_error().valid_up_to();
-            let text = String::from_utf8_lossy(&error.as_bytes()[..valid]).into_owned();
-            let place = ConfigText { path: path.to_owned(), text }.place(valid..valid);
-            let message = "this letter is not in UTF-8; save the file as UTF-8".to_owned();
-            ConfigErrors(vec![ConfigError { place, message }])
-        })?;
-        Ok(ConfigText { path: path.to_owned(), text: text.trim_start_matches('\u{feff}').to_owned() })
+        let (text, is_lossy) = decoded(bytes);
+        let file = ConfigText { path: path.to_owned(), text: text.into_owned() };
+        let Some(at) = file.text.find(char::REPLACEMENT_CHARACTER).filter(|_| is_lossy) else { return Ok(file) };
+        let message = "this letter is not in UTF-8; save the file as UTF-8".to_owned();
+        Err(ConfigErrors(vec![ConfigError { place: file.place(at..at), message }]))
     }
 
     /// Parses the file. Continues after errors, to find all of them.
@@ -198,21 +192,7 @@ pub(crate) fn unknown_setting(path: &str) -> String {
     }
 }
 
-/// The number of letters to insert, remove or change (Levenshtein). If the lengths differ much, it is at least this number.
+/// The number of letters to insert, remove or change. A hyphen and an underscore are the same.
 fn distance(a: &str, b: &str) -> usize {
-    let difference = a.len().abs_diff(b.len());
-    if difference > MAX_DISTANCE {
-        return difference;
-    }
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, x) in a.bytes().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = i + 1;
-        for (j, y) in b.bytes().enumerate() {
-            let change = diagonal + usize::from(x != y && !(b"-_".contains(&x) && b"-_".contains(&y)));
-            diagonal = row[j + 1];
-            row[j + 1] = change.min(row[j] + 1).min(diagonal + 1);
-        }
-    }
-    row[b.len()]
+    strsim::levenshtein(&a.replace('_', "-"), &b.replace('_', "-"))
 }

@@ -6,6 +6,4 @@ mod manual;
 mod serve;
 mod version;
 
-#[cfg(test)]
-pub(crate) use args::command;
 pub use args::{parse_and_run, run};

@@ -2,10 +2,12 @@
 //! the directory above.
 
 use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
+use atomic_write_file::AtomicWriteFile;
+use atomic_write_file::unix::OpenOptionsExt as _;
 use rustix::process::geteuid;
 
 use crate::account;
@@ -50,6 +52,18 @@ pub fn create(path: &Path) -> io::Result<File> {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
         _ => options().create_new(true).open(path),
     }
+}
+
+/// Creates or replaces a file, which keeps its owner. A crash or a full disk leaves the old content, and no other file.
+pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    replace_with_mode(path, bytes, 0o600)
+}
+
+/// The same for a file with other permissions.
+pub fn replace_with_mode(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
+    let mut file = AtomicWriteFile::options().preserve_mode(false).mode(mode).open(path)?;
+    file.write_all(bytes)?;
+    file.commit()
 }
 
 /// Creates a directory and its missing parents.

@@ -18,6 +18,7 @@ use crate::host::wall_ms;
 use crate::jobs::Schedule;
 use crate::pace::{next_poll, next_poll_after, pause_after};
 use crate::ports::{RecentStatus, StatusScope};
+use crate::text::and_more;
 
 /// How often the runner checks for new zones, new members and due keys.
 const TICK: Duration = Duration::from_millis(250);
@@ -233,7 +234,7 @@ impl<J: Job> Runner<J> {
                 Failure::Error(_) if !J::HAS_PUBLIC_ERRORS => "the node's log has the cause".to_owned(),
                 error => error.to_string(),
             };
-            let others = if failing.len() > 1 { format!(" and {} more", failing.len() - 1) } else { String::new() };
+            let others = and_more(failing.len().saturating_sub(1));
             format!("the job \"{}\" keeps failing{label}{others}, and is retried: {error}", J::NAME)
         });
         self.results.set(self.status(), warning);

@@ -55,7 +55,7 @@ impl Lag {
             1 => format!("lacks 1 edit of {zone}"),
             edits => format!("lacks {edits} edits of {zone}"),
         };
-        let age = age.map(|age| format!(", for {}", span(age))).unwrap_or_default();
+        let age = age.map(|age| format!(", for {}", span(age.as_secs()))).unwrap_or_default();
         let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
         format!("{node} {what}{age}{cause}")
     }

@@ -3,12 +3,10 @@
 //! A text in UTF-16 is refused too, because Grapevine would have to write it back in a form that other programs cannot read.
 //! Its zone is recognised anyway, so that the refusal has a name.
 
-use crate::text::{has_only_returns, is_utf16, packed_with};
+use crate::text::is_utf16;
 
 /// The beginning of a zone in the formats `raw` and `map` of BIND: the number of the format, then that of its version.
 const BINARY: [&[u8]; 2] = [b"\0\0\0\x02\0\0\0", b"\0\0\0\x03\0\0\0"];
-/// The beginning of a journal of BIND.
-const JOURNAL: &[u8] = b";BIND LOG V9";
 
 /// Whether BIND wrote this zone in a format of its own. It does so for secondaries, unless it is configured otherwise.
 pub fn is_binary_zone(text: &[u8]) -> bool {
@@ -19,14 +17,8 @@ pub fn is_binary_zone(text: &[u8]) -> bool {
 pub(super) fn foreign_form(text: &[u8]) -> Option<String> {
     let message = if is_binary_zone(text) {
         "the file is in the raw format of BIND; to write it as text: `named-compilezone -f raw -F text -o NEWFILE ORIGIN FILE`"
-    } else if text.starts_with(JOURNAL) {
-        "the file is a journal of BIND, and the zone is in the file with the same name without .jnl"
-    } else if let Some(program) = packed_with(text) {
-        return Some(format!("the file is packed with {program}; unpack it"));
     } else if is_utf16(text) {
         "the file is in UTF-16 (\"Unicode\" in some programs); save it as UTF-8"
-    } else if has_only_returns(text) {
-        "its lines end with a carriage return alone, as on old Macs; save it with Unix line ends (LF)"
     } else {
         return None;
     };
@@ -39,15 +31,8 @@ mod tests {
 
     #[test]
     fn a_file_that_is_no_text_is_refused_with_its_kind() {
-        // Its timers have carriage returns and no line end.
         let raw = b"\0\0\0\x02\0\0\0\x01k(\xcdA\0\0\0\0\0\0\0\0\0\0\0Q\0\x01\0\x06\0\0\0\0\x0e\r";
-        for (text, kind) in [
-            (&raw[..], "raw format"),
-            (b";BIND LOG V9\n\0\0", "journal"),
-            (b"\x1f\x8b\x08\0\0", "gzip"),
-            (b"\xff\xfe@\0 \0", "UTF-16"),
-            (b"@ SOA\r@ NS\r", "carriage return"),
-        ] {
+        for (text, kind) in [(&raw[..], "raw format"), (b"\xff\xfe@\0 \0", "UTF-16")] {
             assert!(foreign_form(text).is_some_and(|why| why.contains(kind)), "{kind}");
         }
         assert_eq!(foreign_form("; gr\u{fc}n\n@ SOA\n".as_bytes()), None);

@@ -128,7 +128,7 @@ enum ConfigToken {
 
 /// Reads the statements of a text. `file` is its name in messages.
 pub fn parse(file: &str, text: &str) -> Result<Vec<Statement>, SyntaxError> {
-    let mut lexer = ConfigLexer { file: file.into(), rest: text.trim_start_matches('\u{feff}'), line: 1 };
+    let mut lexer = ConfigLexer { file: file.into(), rest: text, line: 1 };
     block(&mut lexer, 0)
 }
 

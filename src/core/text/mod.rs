@@ -6,8 +6,8 @@ mod plural;
 mod shell_words;
 mod span;
 
-pub use encoding::{has_only_returns, into_text, is_utf16, legible, packed_with, text_of};
+pub use encoding::{decoded, into_text, is_utf16, text_of};
 pub use pasted_name::{QueryNameError, asked_name, expression_within, name_within};
-pub use plural::{capitalised, plural};
+pub use plural::{and_more, capitalised, plural};
 pub use shell_words::{shell_word, shell_words};
 pub use span::span;

@@ -1,9 +1,19 @@
 //! Formats durations for users.
 
-use std::time::Duration;
-
 /// `3m 12s`: the two largest units.
-pub fn span(time: Duration) -> String {
-    let text = humantime::format_duration(Duration::from_secs(time.as_secs())).to_string();
-    text.split(' ').take(2).collect::<Vec<_>>().join(" ")
+pub fn span(seconds: u64) -> String {
+    let units = [("d", seconds / 86_400), ("h", seconds / 3600 % 24), ("m", seconds / 60 % 60), ("s", seconds % 60)];
+    let largest = units.into_iter().skip_while(|(_, count)| *count == 0).take(2).filter(|(_, count)| *count > 0);
+    let shown = Vec::from_iter(largest.map(|(unit, count)| format!("{count}{unit}")));
+    if shown.is_empty() { "0s".to_owned() } else { shown.join(" ") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_two_largest_units_are_shown() {
+        assert_eq!([0, 59, 60, 192, 3_600, 90_061].map(span), ["0s", "59s", "1m", "3m 12s", "1h", "1d 1h"]);
+    }
 }

@@ -6,6 +6,7 @@
 use super::file::File;
 use super::{DirectoryKind, Text, WorkingCopy};
 use crate::master::rdata_to_text;
+use crate::text::and_more;
 use crate::zone::{Change, Name, RecordKey};
 
 impl File {
@@ -34,7 +35,7 @@ impl WorkingCopy {
         } else {
             format!("{owner} {rtype} {rdata}")
         };
-        let others = if others > 0 { format!(" and {others} more") } else { String::new() };
+        let others = and_more(others);
         Some(format!(
             "the last save of {origin} removed {owner} {rtype} {rdata}{others}, but the zone keeps what was removed: the file \
              or an included one lacked the line `; grapevine: …` or was shared, so it removes only records of its previous \

@@ -67,13 +67,13 @@ fn problem(zone: &Zone, alias: &Alias, note: &AliasObservation, now: Duration) -
     // An alias that has just been made is told to its author, to whom "for 0s" says nothing.
     let lasting = |since_s: u64| {
         let time = now.saturating_sub(Duration::from_secs(since_s));
-        (time >= Duration::from_secs(10)).then(|| span(time))
+        (time >= Duration::from_secs(10)).then(|| span(time.as_secs()))
     };
     let is_served = has_address(zone, owner);
     let has_backup = || zone.get(owner.as_wire()).and_then(|it| it.check()).is_some_and(|it| !it.backups.is_empty());
     let last = match (is_served, note.addresses.is_empty(), note.state) {
         (true, false, _) if zone.has_former_addresses(alias) => {
-            &format!("its former addresses are served for up to {}", span(FORMER_ADDRESS_TIME))
+            &format!("its former addresses are served for up to {}", span(FORMER_ADDRESS_TIME.as_secs()))
         }
         (true, false, _) => "its last addresses are served",
         (true, true, _) => "only its own address records are served",

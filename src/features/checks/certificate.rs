@@ -3,13 +3,12 @@
 use std::io;
 use std::sync::{Arc, LazyLock};
 
-use p256::pkcs8::der::asn1::{AnyRef, GeneralizedTime, UtcTime};
-use p256::pkcs8::der::{Decode, Tag, Tagged};
 use rustls::client::Resumption;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, SignatureScheme};
 
+use crate::certificate::validity;
 use crate::observation::ProbeFailure;
 use crate::resolver::client_config;
 use crate::zone::CertificateCheck;
@@ -104,16 +103,4 @@ impl ServerCertVerifier for AnyIssuer {
         let known = crate::tls_provider().signature_verification_algorithms.supported_schemes();
         [known, vec![SignatureScheme::ECDSA_NISTP521_SHA512, SignatureScheme::ED448]].concat()
     }
-}
-
-/// The validity period in seconds since 1970 (RFC 5280 §4.1). Unlike rustls, this also reads certificates of version 1.
-fn validity(certificate: &[u8]) -> Option<[u64; 2]> {
-    let signed: Vec<AnyRef<'_>> = Vec::<AnyRef<'_>>::from_der(certificate).ok()?.first()?.decode_as().ok()?;
-    // It follows the signature algorithm and the issuer.
-    let times: Vec<AnyRef<'_>> = signed.iter().filter(|field| field.tag() == Tag::Sequence).nth(2)?.decode_as().ok()?;
-    let seconds = |time: &AnyRef<'_>| {
-        let short = time.decode_as::<UtcTime>().map(|it| it.to_unix_duration());
-        Some(short.or_else(|_| time.decode_as::<GeneralizedTime>().map(|it| it.to_unix_duration())).ok()?.as_secs())
-    };
-    Some([seconds(times.first()?)?, seconds(times.get(1)?)?])
 }

@@ -1,7 +1,6 @@
 //! Health checks in `status`, in the metrics and in the warnings of edits. None of them sends a request to members.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use super::report::{AddressHealth, CheckReport, CheckedAddress};
 use super::state::ChecksFeature;
@@ -149,7 +148,7 @@ fn dead_name(check: &CheckReport) -> Option<Notice> {
 fn dead_address(check: &CheckReport, it: &CheckedAddress, now_ms: u64) -> Option<Notice> {
     let reason = it.reason.as_ref().filter(|_| is_unexpectedly_down(it))?;
     let since_ms = it.since_ms.unwrap_or(now_ms);
-    let time = span(Duration::from_millis(now_ms.saturating_sub(since_ms)));
+    let time = span(now_ms.saturating_sub(since_ms) / 1000);
     let (address, name, nodes) = (it.address, &check.name, it.nodes.join(" and "));
     let text = format!("{address} of {name} has failed its health check for {time}: {reason}, seen by {nodes}");
     Some(Problem::AddressDown { name: name.clone(), address, since_ms, reason: reason.clone() }.says(text))

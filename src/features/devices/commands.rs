@@ -8,6 +8,7 @@ use crate::cli::{
     print_policy_change, wrap,
 };
 use crate::host::wall_ms;
+use crate::text::and_more;
 
 /// The most addresses that a line of the table shows. Phones have many.
 const MAX_SHOWN: usize = 3;
@@ -100,7 +101,7 @@ fn render(devices: &[DeviceReport], now_ms: u64) -> String {
         }
         let shown: Vec<String> = device.addresses.iter().take(MAX_SHOWN).map(IpAddr::to_string).collect();
         let more = device.addresses.len().saturating_sub(MAX_SHOWN);
-        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+        let more = and_more(more);
         let group = device.group.clone().unwrap_or_else(|| "-".to_owned());
         table.row([name, group, seen, hardware, format!("{}{more}", shown.join(" "))]);
     }

@@ -7,8 +7,9 @@ use anyhow::{anyhow, ensure};
 use super::handlers::{ROLL_KEY, RollKey, SIGN, SIGNED_ZONES, SignZone, UNSIGN, UnsignZone};
 use super::key_files::read_keys;
 use super::report::SignedZone;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ZoneArg, print, span, wrap};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ZoneArg, print, wrap};
 use crate::host::wall_ms;
+use crate::text::span;
 
 /// The shortest time between changes of a key, in days. A change takes some days.
 const MIN_DAYS: u16 = 14;

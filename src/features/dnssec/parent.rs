@@ -129,7 +129,7 @@ impl DnssecFeature {
             Departure::Named(wait_s) => Some(format!(
                 "the parent zone has a DS record for {origin}, so validating resolvers reject unsigned answers. \
                  Remove the record there; the signatures can be removed {} after that",
-                span(Duration::from_secs(wait_s.into()))
+                span(wait_s.into())
             )),
             Departure::Unknown => Some(format!(
                 "this node cannot find out whether the parent zone has a DS record for {origin}, which would make \

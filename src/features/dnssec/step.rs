@@ -1,7 +1,5 @@
 //! The next step of a signed zone, and any action that the operator must take.
 
-use std::time::Duration;
-
 use serde::{Deserialize, Serialize};
 
 use super::parent::date;
@@ -131,7 +129,7 @@ impl SigningStep {
             Self::RemoveDs { wait_s } => format!(
                 "The signing ends. Remove the DS records from the parent zone; some parents do that automatically. \
                  The signatures are removed {} after that.",
-                span(Duration::from_secs(wait_s.into()))
+                span(wait_s.into())
             ),
             Self::Ending => {
                 format!("The signatures are removed {when}: no cache has its DS record then. There is nothing to do.")

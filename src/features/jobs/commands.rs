@@ -1,8 +1,9 @@
 //! `grapevine job list`.
 
 use super::handlers::{JOBS, JobsReport};
-use crate::cli::{CommandFailure, Exit, OutputArgs, TextTable, span, warn};
+use crate::cli::{CommandFailure, Exit, OutputArgs, TextTable, warn};
 use crate::host::wall_ms;
+use crate::text::span;
 
 pub(super) fn list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let report = args.control.ask(JOBS)?;

@@ -4,6 +4,7 @@
 
 use std::fmt;
 
+use crate::text::and_more;
 use crate::zone::{Name, Record, RecordType, Soa, Zone, ZoneContent, serial_gt};
 
 /// The maximum number of records in a first transfer. A primary could send records for ever.
@@ -83,7 +84,7 @@ pub(super) struct SkippedRecords {
 impl fmt::Display for SkippedRecords {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.first)?;
-        if self.count > 1 { write!(f, " and {} more", self.count - 1) } else { Ok(()) }
+        f.write_str(&and_more(self.count.saturating_sub(1)))
     }
 }
 

@@ -114,7 +114,7 @@ pub(crate) fn long_silent(zones: &ClusterSnapshot, now: Duration) -> Vec<MirrorS
         let soa = zones.get(origin).map(|zone| zone.soa());
         let limit = soa.map_or(0, |soa| u64::from(soa.refresh) + u64::from(soa.retry));
         let silence = now.saturating_sub(Duration::from_secs(*since.last()?));
-        let problem = Some(format!("no primary has answered for {}", span(silence)));
+        let problem = Some(format!("no primary has answered for {}", span(silence.as_secs())));
         let is_late = mirrored.contains(origin) && silence > Duration::from_secs(limit);
         is_late.then(|| MirrorState { serial: soa.map(|soa| soa.serial), problem, origin: origin.clone() })
     };
@@ -141,7 +141,7 @@ fn describe(late: &[Late<'_>]) -> String {
             "expired, so queries get SERVFAIL until a primary answers, or until `grapevine zone adopt {}`",
             if late.len() == 1 { first.zone.to_string() } else { "ZONE".to_owned() }
         ),
-        Some(left) => format!("the last version is served for another {}", span(left)),
+        Some(left) => format!("the last version is served for another {}", span(left.as_secs())),
     };
     format!("{}: {}; {then}", unrefreshed(&zones), first.reason)
 }

@@ -1,7 +1,6 @@
 //! A one-sentence summary of the cluster's state, and the notices that need attention.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use super::state::StatusFeature;
 use crate::admin::Caller;
@@ -239,7 +238,7 @@ fn without_gossip(status: &Status) -> Option<Notice> {
 fn members_away(node_status: &NodeStatus) -> impl Iterator<Item = Notice> {
     node_status.missing().map(|member| {
         let (node, since_ms) = (member.name.clone(), member.since_ms);
-        let since = span(Duration::from_millis(node_status.at_ms.saturating_sub(since_ms)));
+        let since = span(node_status.at_ms.saturating_sub(since_ms) / 1000);
         let (problem, what) = match member.state {
             MemberState::Left => (Problem::MemberStopped { node, since_ms }, format!("was stopped {since} ago")),
             _ => (Problem::MemberDown { node, since_ms }, format!("has been down for {since}")),
@@ -298,6 +297,8 @@ fn versions(health: &BTreeMap<String, HealthReport>) -> Option<Notice> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     fn node_status(states: &[MemberState], zones: usize) -> NodeStatus {

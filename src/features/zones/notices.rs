@@ -46,7 +46,7 @@ impl ZonesFeature {
             let (zone, at_ms) = (zone.origin().clone(), now.as_secs().saturating_add_signed(left) * 1000);
             let text = match u64::try_from(left) {
                 Ok(left @ 1..) => {
-                    format!("the signatures of {zone} expire in {}: sign it again", span(Duration::from_secs(left)))
+                    format!("the signatures of {zone} expire in {}: sign it again", span(left))
                 }
                 _ => format!("the signatures of {zone} have expired"),
             };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{self, Write};
+use std::io::{self};
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -131,15 +131,7 @@ impl AuditJournal {
         }
         let file = AuditFile { uses: self.uses(), refused: self.refusals() };
         let text = serde_json::to_vec(&file)?;
-        let (path, new) = (data.join(FILE), data.join(format!("{FILE}.new")));
-        let write = || {
-            let mut file = private_file::create(&new)?;
-            file.write_all(&text)?;
-            file.sync_all()?;
-            fs::rename(&new, &path)
-        };
-        write().inspect_err(|_| {
-            let _ = fs::remove_file(&new);
+        private_file::replace(&data.join(FILE), &text).inspect_err(|_| {
             // The next attempt writes it.
             self.0.lock().is_new = true;
         })

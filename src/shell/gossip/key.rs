@@ -5,7 +5,7 @@
 
 use std::fmt;
 use std::io::{ErrorKind, Write as _};
-use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use data_encoding::{BASE64, HEXLOWER};
@@ -201,23 +201,8 @@ impl Keyring {
     /// Replaces a key file in one step. It keeps its owner, and only the owner can read it.
     pub fn save(&self, path: &Path) -> Result<(), KeyError> {
         let failed = |error: std::io::Error| KeyError::Io { path: path.to_owned(), error };
-        let old = std::fs::metadata(path).map_err(failed)?;
-        // The file may be a link to the place where secrets are kept. Several nodes of one machine may share it.
-        let path = &path.canonicalize().map_err(failed)?;
-        let temporary = path.with_added_extension(format!("{}.new", std::process::id()));
-        let write = || {
-            let mut file = private_file::create(&temporary)?;
-            let new = file.metadata()?;
-            if new.uid() != old.uid() {
-                chown(&temporary, Some(old.uid()), None)?;
-            }
-            // Its group may not read it, so it does not matter if it changes.
-            let _ = chown(&temporary, None, Some(old.gid()));
-            file.write_all(self.to_text().as_bytes())?;
-            file.sync_all()?;
-            std::fs::rename(&temporary, path)
-        };
-        write().inspect_err(|_| drop(std::fs::remove_file(&temporary))).map_err(failed)
+        // The file may be a link to the place where secrets are kept.
+        private_file::replace(&path.canonicalize().map_err(failed)?, self.to_text().as_bytes()).map_err(failed)
     }
 
     /// The keyring after one step of an exchange. Each step keeps what the other members may still seal with.

@@ -2,7 +2,7 @@
 //! loses its power has the last whole one.
 
 use std::fs;
-use std::io::{self, Write};
+use std::io::{self};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -33,15 +33,8 @@ impl BlockFiles {
     fn write(&self, name: &str, bytes: &[u8]) -> io::Result<PathBuf> {
         // Others on this machine must not know who asked what.
         private_file::create_directory(&self.0)?;
-        let (path, unfinished) = (self.path(name), self.0.join(format!("{name}.{UNFINISHED}")));
-        let mut file = private_file::create(&unfinished)?;
-        let written =
-            file.write_all(bytes).and_then(|()| file.sync_data()).and_then(|()| fs::rename(&unfinished, &path));
-        if written.is_err() {
-            // A full disk would stay full.
-            let _ = fs::remove_file(&unfinished);
-        }
-        written.map(|()| path)
+        let path = self.path(name);
+        private_file::replace(&path, bytes).map(|()| path)
     }
 
     /// The statistics as they were written, if there are any.

@@ -34,6 +34,7 @@ use crate::answer::{Deferred, holder_of};
 use crate::metrics::Metrics;
 use crate::querylog::Modification;
 use crate::resolution::{CachedAnswer, OutsideQuestion, ResolverReport, UpstreamReport};
+use crate::text::and_more;
 use crate::zone::{Name as ZoneName, RecordType, is_wire_at_or_below};
 
 /// How long a query to upstreams may take in all. Clients repeat theirs after some seconds.
@@ -413,7 +414,7 @@ impl Resolver {
         for (domain, others) in routes.chain([(&root, 0)]) {
             let (_, upstreams) = self.routes.find(domain.as_wire());
             if is_wanted(upstreams) {
-                let shown = if others == 0 { domain.to_string() } else { format!("{domain} and {others} more") };
+                let shown = format!("{domain}{}", and_more(others));
                 reports.extend(upstreams.iter().map(|upstream| upstream.report(&shown)));
             }
         }

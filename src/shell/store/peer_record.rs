@@ -5,8 +5,8 @@
 //! if the file system has no such attributes.
 
 use std::collections::BTreeSet;
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write};
+use std::fs::{self};
+use std::io::{self};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
@@ -88,30 +88,22 @@ impl PeerRecord {
         let zones = signed.chain(private.iter().map(|origin| format!("{PRIVATE}{origin}")));
         let lines: Vec<String> = peers.iter().take(MAX_PEERS).map(ToString::to_string).chain(zones).collect();
         let text = format!("{}\n{}\n", self.owner, lines.join("\n"));
-        let in_data = replace(&self.data, IN_DATA, &text, &private_file::options());
+        let in_data = replace(&self.data.join(IN_DATA), &text, 0o600);
         if text.len() <= MAX_BYTES && setxattr(&self.zones, ATTRIBUTE, text.as_bytes(), XattrFlags::empty()).is_ok() {
             return in_data;
         }
         let _ = removexattr(&self.zones, ATTRIBUTE);
-        in_data.and(replace(&self.zones, IN_ZONES, &text, File::options().write(true)))
+        in_data.and(replace(&self.zones.join(IN_ZONES), &text, 0o666))
     }
 }
 
 /// Replaces a file as a whole, unless it has this text.
-fn replace(directory: &Path, name: &str, text: &str, options: &OpenOptions) -> io::Result<()> {
-    let (path, unfinished) = (directory.join(name), directory.join(format!("{name}.new")));
-    if fs::read(&path).is_ok_and(|old| old == text.as_bytes()) {
+fn replace(path: &Path, text: &str, mode: u32) -> io::Result<()> {
+    if fs::read(path).is_ok_and(|old| old == text.as_bytes()) {
         return Ok(());
     }
-    let write = || {
-        // Others may write to the zone directory, so a link there must not be followed.
-        let _ = fs::remove_file(&unfinished);
-        let mut file = options.clone().create_new(true).open(&unfinished)?;
-        file.write_all(text.as_bytes())?;
-        file.sync_data()?;
-        fs::rename(&unfinished, &path)
-    };
-    write().map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
+    let written = private_file::replace_with_mode(path, text.as_bytes(), mode);
+    written.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
 }
 
 #[cfg(test)]

@@ -100,6 +100,6 @@ fn ask(
             answers.push(Instant::now());
         }
     }
-    let longest_gap = answers.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or_default();
+    let longest_gap = answers.array_windows().map(|[a, b]| *b - *a).max().unwrap_or_default();
     Noticed { sent, lost: lost + waiting.len(), longest_gap }
 }

@@ -7,5 +7,5 @@ mod irreversible;
 
 pub use cluster_level::ClusterLevel;
 pub use deleted_zone::{DeletedZone, Deletion, MissedChange, Recreation};
-pub use format::Format;
+pub(super) use format::Format;
 pub use irreversible::Irreversible;

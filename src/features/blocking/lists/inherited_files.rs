@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::{self, ErrorKind};
+use std::io::ErrorKind;
 use std::path::Path;
 
 use crate::cluster_state::ClusterSnapshot;
@@ -56,7 +56,7 @@ pub(crate) fn inherited_files(
     };
     let note = serde_json::to_vec(&sources).expect("strings are JSON");
     if !in_file.is_ok_and(|known| known == note)
-        && let Err(error) = write(&path, &sources)
+        && let Err(error) = private_file::replace(&path, &note)
     {
         tracing::warn!(file = %path.display(), %error, "the file is not written; the next start tries again");
     }
@@ -66,15 +66,4 @@ pub(crate) fn inherited_files(
         tracing::warn!(%error, "the note about the files of blocklists is not stored; the next start tries again");
     }
     sources
-}
-
-fn write(path: &Path, sources: &BTreeSet<String>) -> io::Result<()> {
-    let new = path.with_extension("new");
-    let mut file = private_file::create(&new)?;
-    serde_json::to_writer(&mut file, sources)?;
-    // A file that a crash leaves empty counts as one without sources, so a new node need not wait for its disk.
-    if !sources.is_empty() {
-        file.sync_all()?;
-    }
-    fs::rename(new, path)
 }

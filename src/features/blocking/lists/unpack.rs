@@ -7,7 +7,7 @@ use flate2::bufread::GzDecoder;
 use tar::Archive;
 
 use crate::blocklist::MAX_LIST_BYTES;
-use crate::text::{into_text, packed_with};
+use crate::text::{into_text, is_utf16};
 
 /// The name of the domain file in SquidGuard archives, such as those of the University of Toulouse. The other files
 /// hold URLs and notes.
@@ -16,6 +16,8 @@ const DOMAINS: &str = "domains";
 const MAX_NAMED: usize = 3;
 /// The start of a gzip member (RFC 1952 §2.3.1).
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
+/// The offset of `ustar` in a tar archive.
+const TAR_MAGIC_AT: usize = 257;
 
 /// Why a compressed or archived list cannot be unpacked.
 #[derive(Debug, thiserror::Error)]
@@ -23,12 +25,12 @@ pub(crate) enum UnpackError {
     /// It is damaged.
     #[error("it cannot be unpacked; details: {0}")]
     Damaged(#[from] io::Error),
-    /// It has this unsupported format.
+    /// It is not a text.
     #[error(
-        "it is packed with {0}: give the URL of the list itself, or unpack it and add the file with `grapevine \
-         blocklist add NAME FILE`"
+        "it is no text, and not packed with gzip or tar: give the URL of the list itself, or unpack it and add the file with \
+         `grapevine blocklist add NAME FILE`"
     )]
-    Unsupported(&'static str),
+    Binary,
     /// It exceeds the size limit.
     #[error("unpacked it is too long")]
     TooLong,
@@ -43,7 +45,8 @@ pub(crate) enum UnpackError {
     SeveralFiles(String),
 }
 
-/// Decompresses all members of a gzip file. Like gzip, it ignores what follows the last one, such as the padding of bsdtar.
+/// Decompresses all members of a gzip file. Like gzip, it ignores what follows the last one, such as the padding of bsdtar,
+/// at which `MultiGzDecoder` fails.
 pub(crate) struct Gunzip<'b>(GzDecoder<&'b [u8]>);
 
 impl<'b> Gunzip<'b> {
@@ -74,11 +77,9 @@ pub(super) fn list_text(bytes: Vec<u8>) -> Result<String, UnpackError> {
 
 fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, UnpackError> {
     let list = if bytes.starts_with(&GZIP_MAGIC) { Cow::Owned(decompressed(bytes)?) } else { Cow::Borrowed(bytes) };
-    match packed_with(&list) {
-        None => Ok(list),
-        Some("tar") => only_list(&list).map(Cow::Owned),
-        Some(program) => Err(UnpackError::Unsupported(program)),
-    }
+    let is_tar = list.get(TAR_MAGIC_AT..).is_some_and(|rest| rest.starts_with(b"ustar"));
+    let list = if is_tar { Cow::Owned(only_list(&list)?) } else { list };
+    if !is_utf16(&list) && list.contains(&0) { Err(UnpackError::Binary) } else { Ok(list) }
 }
 
 fn decompressed(bytes: &[u8]) -> Result<Vec<u8>, UnpackError> {

@@ -1,9 +1,10 @@
 //! `grapevine check list` and `grapevine check show`.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, TextTable, print, print_json, span};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, TextTable, print, print_json};
 use crate::features::checks::handlers::{CHECK, CHECKS};
 use crate::features::checks::report::{AddressHealth, CheckReport, CheckedAddress};
 use crate::host::wall_ms;
+use crate::text::span;
 use crate::zone::Name;
 
 /// Lists the checked names with the state of each address, problems first

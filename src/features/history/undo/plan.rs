@@ -19,6 +19,7 @@ use crate::node::{Part, ZoneStatus};
 use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, Hlc, change_key, is_note};
 use crate::settings::ClusterSetting;
 use crate::tables::{DeletedZone, Kind, Permission, PolicyRecord, RowDelta, Tables};
+use crate::text::and_more;
 use crate::zone::{Change, Name, RecordType, RevertedEdit, Zone, ZoneDelta, rdata, served_serial};
 
 /// The inverse of a change.
@@ -238,8 +239,7 @@ impl Planner<'_> {
         let others = later.iter().filter(|it| it.cause.made().and_then(|made| made.source.undoes()) != own);
         edited_since.append(&mut drop_reverted(&mut inverse, others));
         if let Some((owner, rtype)) = edited_since.first() {
-            let others =
-                if edited_since.len() > 1 { format!(" and {} more", edited_since.len() - 1) } else { String::new() };
+            let others = and_more(edited_since.len() - 1);
             return Err(not_undone(format_args!(
                 "a later edit has changed {owner} {rtype}{others}; undo that edit first, or run `grapevine zone undo {zone} {after}` \
                  to revert only the other records"

@@ -7,8 +7,9 @@ use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan, ZonedDateTime};
 
-use crate::cli::{CommandFailure, Exit, span};
+use crate::cli::{CommandFailure, Exit};
 use crate::host::wall_ms;
+use crate::text::span;
 
 /// The options that select a time range.
 #[derive(clap::Args, Debug, Default)]

@@ -1,8 +1,9 @@
 //! `grapevine nta`: negative trust anchors.
 
-use crate::cli::{CommandFailure, Exit, OutputArgs, TextTable, ask_policy, span};
+use crate::cli::{CommandFailure, Exit, OutputArgs, TextTable, ask_policy};
 use crate::features::resolver::negative_anchors::{ADD_ANCHOR, AddNegativeAnchor, LIST_ANCHORS, REMOVE_ANCHOR};
 use crate::host::wall_ms;
+use crate::text::span;
 use crate::validation_policy::NegativeAnchor;
 use crate::zone::Name;
 

@@ -2,11 +2,12 @@
 
 use std::fmt::Write;
 
-use crate::cli::{CommandFailure, Exit, OutputArgs, TextTable, span};
+use crate::cli::{CommandFailure, Exit, OutputArgs, TextTable};
 use crate::features::resolver::handlers::RESOLVER;
 use crate::features::resolver::unsigned::ACCEPT_UNSIGNED;
 use crate::host::wall_ms;
 use crate::resolution::{ResolverReport, UpstreamProblem};
+use crate::text::span;
 
 pub(crate) fn run(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let report = args.control.ask(RESOLVER)?;

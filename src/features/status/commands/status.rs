@@ -2,9 +2,7 @@
 
 use std::fmt::Write;
 
-use crate::cli::{
-    Colour, CommandFailure, ControlArgs, Exit, JsonArgs, ask, held, paint, print, print_json, span, wrap,
-};
+use crate::cli::{Colour, CommandFailure, ControlArgs, Exit, JsonArgs, ask, held, paint, print, print_json, wrap};
 use crate::client::ControlClient;
 use crate::cluster::{Problem, STATUS, Status};
 use crate::features::members::commands::members;
@@ -13,6 +11,7 @@ use crate::features::users::session::SESSION;
 use crate::features::zones::commands::list;
 use crate::host::wall_ms;
 use crate::service_address::ServiceAddress;
+use crate::text::span;
 use crate::working_copy::HeldOn;
 
 /// The most nodes that are named as announcing an address.

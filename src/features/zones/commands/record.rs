@@ -9,7 +9,7 @@ use crate::cluster::BLAME;
 use crate::features::zones::records::{EDIT_RECORDS, RecordVerb, RecordsRequest};
 use crate::master::{Verb, parse_ttl};
 use crate::named_file;
-use crate::text::legible;
+use crate::text::decoded;
 use crate::zone::rdata::{Field, shape};
 use crate::zone::{Name, RecordType};
 
@@ -158,7 +158,8 @@ fn standard_input() -> Result<(String, String), CommandFailure> {
 
 /// A text as any editor saves it. PowerShell writes UTF-16.
 fn lines_of(bytes: &[u8]) -> Result<String, &'static str> {
-    String::from_utf8(legible(bytes).into_owned()).map_err(|_| "it is not valid UTF-8; save it as UTF-8")
+    let (text, is_lossy) = decoded(bytes);
+    if is_lossy { Err("it is not valid UTF-8; save it as UTF-8") } else { Ok(text.into_owned()) }
 }
 
 /// Makes lines from the arguments: one line, or one for each datum if the type allows several.
