@@ -5,6 +5,7 @@
 //! A case passes if rcode, AA, answer and authority equal those of at least two servers, and the additional section
 //! contains only records of the zone. It is exact if the additional section is equal too.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader};
 use std::sync::Arc;
@@ -57,7 +58,7 @@ fn answers_are_those_of_the_stock_servers() {
     compare(&|zones, query| {
         let (server, mut response) = (Server::default(), Vec::new());
         let context = Context::new(&server, Transport::Udp, std::net::Ipv4Addr::LOCALHOST.into());
-        assert!(matches!(answer(&zones.into(), query, &context, &mut response), Outcome::Respond));
+        assert_matches!(answer(&zones.into(), query, &context, &mut response), Outcome::Respond);
         response
     });
 }

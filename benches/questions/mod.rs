@@ -1,5 +1,6 @@
 //! A zone of a thousand names and one question of each kind, for the benches of `answer`.
 
+use std::assert_matches;
 use std::fmt::Write as _;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -72,7 +73,7 @@ pub(crate) fn ask(zones: &ClusterSnapshot, kind: &str, count: u64) {
     let context = Context::new(&server, Transport::Udp, IpAddr::V4(Ipv4Addr::LOCALHOST));
     for _ in 0..count {
         let outcome = answer(zones, &query, &context, &mut response);
-        assert!(matches!(outcome, Outcome::Respond));
+        assert_matches!(outcome, Outcome::Respond);
         let _ = std::hint::black_box(&mut response);
     }
     if count > 0 {

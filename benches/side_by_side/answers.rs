@@ -13,8 +13,8 @@ use crate::zones::{Asks, Model, Queries};
 /// A run before each measurement, to fill caches and wake the server.
 const WARM_UP: Duration = Duration::from_millis(200);
 /// How long a server may take from its start to its first answer, and from there until it is idle.
-const START_PATIENCE: Duration = Duration::from_secs(300);
-const REST_PATIENCE: Duration = Duration::from_secs(60);
+const START_PATIENCE: Duration = Duration::from_mins(5);
+const REST_PATIENCE: Duration = Duration::from_mins(1);
 /// A server is idle if it takes less CPU time than this in the interval.
 const REST_INTERVAL: Duration = Duration::from_millis(400);
 const REST_CPU_S: f64 = 0.03;

@@ -259,12 +259,12 @@ impl Caller {
 
     /// The scope of its token.
     pub(crate) fn scope_text(&self) -> String {
-        self.scope.as_ref().map(ToString::to_string).unwrap_or_default()
+        self.scope.as_ref().map_or_default(ToString::to_string)
     }
 
     /// The user of a process, as the kernel knows it.
     pub(super) fn of(peer: Option<&UCred>) -> Caller {
-        Caller::named(&peer.map(|peer| account::name_of(peer.uid())).unwrap_or_default())
+        Caller::named(&peer.map_or_default(|peer| account::name_of(peer.uid())))
     }
 
     /// The user's name for the history. Empty if the system does not know it.

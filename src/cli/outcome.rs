@@ -181,7 +181,7 @@ fn incomplete(edited: &Edited, waited: Duration) -> String {
     {
         return format!("{}, but {note}", outcome(edited));
     }
-    let spread = edited.spread.map(|spread| spread.to_string()).unwrap_or_default();
+    let spread = edited.spread.map_or_default(|spread| spread.to_string());
     let waited = humantime::format_duration(waited);
     let silent = match &edited.unsettled[..] {
         [] => String::new(),

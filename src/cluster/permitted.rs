@@ -47,7 +47,7 @@ impl Permissions {
             .or_else(|| origin.has_view().then(|| Zone::empty_overlay(origin.clone()).into()));
         let served = served.ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
         let base = zones.get(&origin.without_view()).filter(|_| origin.has_view());
-        let displaced = base.map(|base| displaced_by_cname(&changes, base, &served)).unwrap_or_default();
+        let displaced = base.map_or_default(|base| displaced_by_cname(&changes, base, &served));
         rights.check(&served, displaced).map_err(|missing| self.not_covered(caller, origin, &missing))?;
         rights.check(&served, changes).map_err(|missing| self.not_covered(caller, origin, &missing))
     }

@@ -135,7 +135,7 @@ fn never_served(origin: &Name, missing: u32, seen: &[u32], end: Option<Unreachab
     let below = seen.iter().filter(|serial| **serial < missing).min_by_key(near);
     let above = seen.iter().filter(|serial| **serial > missing).min_by_key(near);
     let nearest: Vec<String> = below.into_iter().chain(above).map(u32::to_string).collect();
-    let cause = end.map(|end| format!(": {end}")).unwrap_or_default();
+    let cause = end.map_or_default(|end| format!(": {end}"));
     let advice = match nearest.is_empty() {
         true => "`grapevine zone log` lists what it has".to_owned(),
         false => format!("the nearest that it can show: {}", nearest.join(" and ")),

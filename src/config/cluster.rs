@@ -319,7 +319,7 @@ mod tests {
         let (new, refused) = config.with_cluster(&cluster).expect("it starts");
         assert!(new.dns.rotate && new.dns.service.is_empty());
         assert_eq!(new.update_wait.map(|wait| wait.level), Some(crate::node::WaitFor::Quorum));
-        let reason = |key: &str| refused.get(key).map(String::as_str).unwrap_or_default();
+        let reason = |key: &str| refused.get(key).map_or_default(String::as_str);
         assert!(reason("dns.service").contains("192.0.2.53:53 is this node itself"), "{refused:?}");
         assert_eq!(refused.len(), 1);
     }

@@ -22,7 +22,7 @@ impl Config {
                 let _ = write!(text, "\n[{section}]");
             }
             let help = setting.help;
-            let flag = setting.flag.map(|flag| format!(" [{}]", flag.name)).unwrap_or_default();
+            let flag = setting.flag.map_or_default(|flag| format!(" [{}]", flag.name));
             let _ = match value {
                 Some(value) => write!(text, "\n# {help}{flag}\n{key} = {value}  # {}\n", origin(place)),
                 None => write!(text, "\n# {help}{flag}\n# {key} =  # not set\n"),

@@ -499,7 +499,7 @@ fn read_queries(layers: &mut Layers<'_>, data: &Path) -> QuerySettings {
 fn read_history(layers: &mut Layers<'_>) -> Retention {
     // Users rarely need more than a quarter of a year. The other two limits apply to many edits by scripts.
     Retention {
-        keep_ms: layers.one(HISTORY_KEEP, Age::<3600>(Duration::from_secs(90 * 86_400))).0.as_millis() as u64,
+        keep_ms: layers.one(HISTORY_KEEP, Age::<3600>(Duration::from_hours(90 * 24))).0.as_millis() as u64,
         edits: layers.one(HISTORY_EDITS, Number::<1, 100_000_000>(10_000)).0.into(),
         bytes: layers.one(HISTORY_BYTES, Size(256 << 20)).0,
     }

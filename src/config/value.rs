@@ -403,7 +403,7 @@ impl SettingValue for Duration {
 
     fn parse(text: &str) -> Option<Duration> {
         let time = humantime::parse_duration(text).ok()?;
-        (Duration::from_millis(100)..=Duration::from_secs(3600)).contains(&time).then_some(time)
+        (Duration::from_millis(100)..=Duration::from_hours(1)).contains(&time).then_some(time)
     }
 
     fn show(&self) -> String {

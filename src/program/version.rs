@@ -21,7 +21,7 @@ struct ReleaseReport {
 pub(super) fn run(args: &VersionArgs) -> Result<Exit, CommandFailure> {
     let (version, commit) = (env!("CARGO_PKG_VERSION"), option_env!("GRAPEVINE_COMMIT"));
     args.json.print(&ReleaseReport { version, commit }, || {
-        let commit = commit.map(|commit| format!(" ({commit})")).unwrap_or_default();
+        let commit = commit.map_or_default(|commit| format!(" ({commit})"));
         format!("grapevine {version}{commit}\n")
     })?;
     Ok(Exit::Ok)

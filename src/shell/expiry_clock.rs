@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long the wall clock must run without a step until it is trusted: time for NTP or an operator to correct it.
-const SETTLE: Duration = Duration::from_secs(86_400);
+const SETTLE: Duration = Duration::from_hours(24);
 /// A greater difference between the progress of the two clocks is a step.
 const STEP_MS: u64 = 60_000;
 

@@ -18,7 +18,7 @@ const DEVICE_BYTES: u64 = 1 << 20;
 /// How long a node waits for a program that opens a pipe to write into it, and for one that has it open. That one may ask a
 /// user for a password first.
 const WRITER_TIME: Duration = Duration::from_secs(5);
-const PIPE_TIME: Duration = Duration::from_secs(60);
+const PIPE_TIME: Duration = Duration::from_mins(1);
 
 /// Reads a file for a command. It waits for the writer of a pipe, as other tools do.
 pub fn read(path: &Path, most: u64) -> io::Result<Vec<u8>> {

@@ -164,7 +164,7 @@ fn is_in_catalog(part: &Part) -> bool {
 /// Adds the result of a wait. A member counts only if it has confirmed every wait.
 fn with_wait(applied: Applied, waited: Option<&Detail>) -> Applied {
     let Some((waited, spread)) = waited.and_then(|waited| Some((waited, waited.spread?))) else { return applied };
-    let mut detail = applied.detail.map(Arc::unwrap_or_clone).unwrap_or_default();
+    let mut detail = applied.detail.map_or_default(Arc::unwrap_or_clone);
     detail.lagging = Vec::from_iter(BTreeSet::from_iter(detail.lagging.iter().chain(&waited.lagging).cloned()));
     let reached = spread.reached && detail.spread.is_none_or(|earlier| earlier.reached);
     detail.spread = Some(Spread { reached, seen: spread.live.saturating_sub(detail.lagging.len()).max(1), ..spread });

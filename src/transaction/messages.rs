@@ -6,7 +6,7 @@ use crate::text::plural;
 
 /// The results of a change, as complete lines. They name nodes only if the client has waited for them.
 pub(super) fn result_message(outcomes: &[ChangeOutcome], members: Option<&Confirmation>) -> String {
-    let nodes = members.map(|members| format!(" on {}", members.nodes())).unwrap_or_default();
+    let nodes = members.map_or_default(|members| format!(" on {}", members.nodes()));
     outcomes.iter().map(|outcome| outcome_message(outcome, &nodes)).collect()
 }
 

@@ -24,7 +24,7 @@ pub(crate) const CHANGES_PATH: &str = "/v1/changes";
 pub(super) const DEFAULT_WAIT: Duration = Duration::from_secs(10);
 
 /// The maximum timeout. A script without a timeout must not keep a connection for ever.
-pub(crate) const MAX_WAIT: Duration = Duration::from_secs(3600);
+pub(crate) const MAX_WAIT: Duration = Duration::from_hours(1);
 
 /// The options of a change.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]

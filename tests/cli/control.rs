@@ -1,5 +1,6 @@
 //! The control interface over a real socket, by its own client.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
@@ -136,7 +137,7 @@ async fn a_delete_reaches_the_node_and_its_refusal_comes_back() {
     let origin = name("example.org");
     let node = async {
         let (command, reply) = control.ends.commands.recv().await.expect("a command");
-        assert!(matches!(command, Command::Delete { zone, .. } if zone == origin));
+        assert_matches!(command, Command::Delete { zone, .. } if zone == origin);
         reply
             .send(Ok(Applied { serial: (1 << 32) + 8, version: [0; 8], changed: true, is_served: true, detail: None }))
             .expect("someone waits");
@@ -311,6 +312,6 @@ async fn stopping_ends_the_waits_and_removes_the_socket() {
     control.server.await.expect("no panic");
     assert!(!fs::exists(&control.path).expect("readable"));
     let error = control.client.send(STATUS).await.expect_err("nobody there");
-    assert!(matches!(&error, ClientError::Absent { .. }), "{error}");
+    assert_matches!(&error, ClientError::Absent { .. }, "{error}");
     assert!(error.to_string().contains("grapevine serve"), "{error}");
 }

@@ -42,7 +42,7 @@ impl Case {
         if core_agrees && whole.contains(&&self.ours) {
             return Verdict::Exact;
         }
-        let two_agree_wholly = whole.len() < self.stock.len() || self.stock.windows(2).all(|pair| pair[0] == pair[1]);
+        let two_agree_wholly = whole.len() < self.stock.len() || self.stock.array_windows().all(|[a, b]| a == b);
         if core_agrees && !two_agree_wholly {
             return Verdict::Agreed;
         }

@@ -21,6 +21,7 @@ mod validators;
 mod variants;
 mod zone_text;
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -232,7 +233,7 @@ fn ask_in_process(zones: &ClusterSnapshot, question: &Question) -> Vec<u8> {
     let context = Context::new(&server, transport, std::net::Ipv4Addr::LOCALHOST.into());
     let mut response = Vec::new();
     let outcome = answer(zones, &query(7, question), &context, &mut response);
-    assert!(matches!(outcome, Outcome::Respond), "{question:?} gets a response");
+    assert_matches!(outcome, Outcome::Respond, "{question:?} gets a response");
     response
 }
 

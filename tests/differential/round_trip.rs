@@ -13,7 +13,7 @@ use crate::stock::{KINDS, Stock, Zones};
 use crate::{Ours, zone};
 
 /// How long a secondary may take to get its zones.
-const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE: Duration = Duration::from_mins(1);
 
 #[test]
 fn a_zone_comes_back_the_same_from_every_stock_secondary() {

@@ -94,7 +94,7 @@ fn configuration_page() -> String {
             (true, Some(_)) => "↻",
             (false, _) => "",
         };
-        let flag = setting.flag.map(|flag| format!("`{}`", flag.name)).unwrap_or_default();
+        let flag = setting.flag.map_or_default(|flag| format!("`{}`", flag.name));
         let help = setting.help.replace('<', "&lt;").replace('|', "\\|");
         writeln!(page, "| `{key}` | {live} | {flag} | {} | {help} |", default_of(setting)).expect("a string");
     }

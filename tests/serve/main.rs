@@ -6,6 +6,7 @@ mod ports;
 mod quic;
 mod tls;
 
+use std::assert_matches;
 use std::io::{ErrorKind, Read, Write};
 use std::net::{IpAddr, SocketAddr, TcpStream, UdpSocket};
 use std::path::{Path, PathBuf};
@@ -177,7 +178,7 @@ fn what_is_asked_again_is_answered_as_the_first_time_until_the_zones_change() {
                 for asked in [asked.clone(), with_opt(asked.clone(), &[]), with_opt(asked, &[0, 3, 0, 0])] {
                     client.send(&asked).unwrap();
                     let mut expected = Vec::new();
-                    assert!(matches!(answer(&server.zones.load(), &asked, &context, &mut expected), Outcome::Respond));
+                    assert_matches!(answer(&server.zones.load(), &asked, &context, &mut expected), Outcome::Respond);
                     assert_eq!(receive(&client), expected, "{qname} {rtype}, round {round}");
                 }
             }
@@ -271,7 +272,7 @@ fn a_message_too_long_or_too_short_ends_its_connection() {
         let mut stream = tcp_client(server.address());
         // In one write, because the length alone can end the connection.
         stream.write_all(&[&length.to_be_bytes()[..], &[0; 11]].concat()).unwrap();
-        assert!(matches!(stream.read(&mut [0; 1]), Ok(0) | Err(_)));
+        assert_matches!(stream.read(&mut [0; 1]), Ok(0) | Err(_));
     }
     wait_for("both to be counted", || server.metrics.tcp_limited.get() == 2);
 }
@@ -387,13 +388,13 @@ fn an_address_that_is_not_shared_has_one_owner() {
     let text = first.address().to_string();
     for shared in [false, true] {
         let Err(error) = bind(listening(&[(&text, shared)])) else { panic!("bound twice") };
-        assert!(matches!(error, ListenError::InUse { .. }), "{error}");
+        assert_matches!(error, ListenError::InUse { .. }, "{error}");
         let message = error.to_string();
         assert!(message.contains(&text) && message.contains("dns.anycast"), "{message}");
     }
     let sharing = Running::start(local(true));
     let error = bind(listening(&[(&sharing.address().to_string(), false)])).err().unwrap();
-    assert!(matches!(error, ListenError::InUse { .. }), "{error}");
+    assert_matches!(error, ListenError::InUse { .. }, "{error}");
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! DNS over QUIC: the same answers as over TCP, and the same limits.
 
+use std::assert_matches;
 use std::path::PathBuf;
 
 use grapevine::serve::{EncryptedConfig, ServeConfig, TcpLimits};
@@ -94,7 +95,7 @@ fn connections_over_quic_count_within_the_limits_of_all_others() {
         let (second, _third) = (connect().await, connect().await);
         let _fourth = connect().await;
         // The connection that has waited longest is closed first: the one over TCP, then this one.
-        assert!(matches!(second.closed().await, quinn::ConnectionError::ApplicationClosed(_)));
+        assert_matches!(second.closed().await, quinn::ConnectionError::ApplicationClosed(_));
     });
     drop(first);
     assert!(server.metrics.tcp_limited.get() >= 2);

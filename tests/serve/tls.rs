@@ -1,5 +1,6 @@
 //! DNS over TLS: the same messages as over TCP, and the same limits.
 
+use std::assert_matches;
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
 use std::sync::Arc;
@@ -136,7 +137,7 @@ fn a_zone_is_transferred_over_tls_while_other_queries_are_answered() {
 fn tls_connections_without_a_handshake_or_a_query_are_closed() {
     let (server, config) = start(TcpLimits { idle_timeout: Duration::from_millis(200), ..TcpLimits::default() });
     let mut silent = tcp_client(server.tls[0]);
-    assert!(matches!(silent.read(&mut [0; 1]), Ok(0) | Err(_)));
+    assert_matches!(silent.read(&mut [0; 1]), Ok(0) | Err(_));
     wait_for("it to be counted", || server.metrics.tls_refused.get() == 1);
     assert_eq!(server.metrics.tcp_limited.get(), 0);
     let mut idle = connect(&server, &config);

@@ -15,7 +15,7 @@ use crate::workload::{a_record, content};
 /// The most machines that are added to those at the beginning.
 const MAX_ADDED: usize = 4;
 /// How long one machine is away while the others continue.
-const ABSENCE: Duration = Duration::from_secs(30 * 86_400);
+const ABSENCE: Duration = Duration::from_hours(30 * 24);
 /// Milliseconds.
 const HOUR: i64 = 3_600_000;
 const YEAR: i64 = 365 * 24 * HOUR;

@@ -1,5 +1,6 @@
 //! The end of a run: the faults end, and all nodes must have, serve, store and answer the same.
 
+use std::assert_matches;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -349,9 +350,9 @@ fn response(machine: &Machine, owner: &Name, rtype: RecordType) -> Vec<u8> {
     let server = Server::default();
     let context = Context::new(&server, Transport::Tcp, std::net::Ipv4Addr::LOCALHOST.into());
     let mut response = Vec::new();
-    assert!(matches!(
+    assert_matches!(
         answer(&ClusterSnapshot::default().next(machine.served.clone()), &query, &context, &mut response),
         Outcome::Respond
-    ));
+    );
     response
 }

@@ -23,7 +23,7 @@ const ROUNDS: usize = 3;
 const ANOMALIES: [u32; 5] = [2, 4, 8, 16, 32];
 /// The most starved nodes at a time. Each fails and returns on all others again and again, which takes most of the run.
 const MAX_STARVED: usize = 5;
-const LIMIT: Duration = Duration::from_secs(300);
+const LIMIT: Duration = Duration::from_mins(5);
 
 /// The results for one size. Times are seconds, and costs are for one node and second at rest.
 #[derive(Debug)]

@@ -166,7 +166,7 @@ impl World {
             None => machine.files.iter().cloned().map(Zone::from).collect(),
         };
         files.iter_mut().filter(|_| machine.has_markers).for_each(|file| file.set_version([1; 8]));
-        let stored = self.machines[index].node.as_ref().map(Node::served).unwrap_or_default();
+        let stored = self.machines[index].node.as_ref().map_or_default(Node::served);
         self.start_desk(index, &notes, &stored, is_new);
         self.note(|| format!("start {index}"));
         self.handle(index, Event::FilesPreview(files.clone()));

@@ -62,7 +62,7 @@ fn circles<'s>(needs: &BTreeMap<&'s str, BTreeSet<&'s str>>) -> impl Iterator<It
 fn module_of<'s>(path: &'s str, crates: &[&'s str]) -> Option<Module<'s>> {
     let (of, inside) = crates.iter().find_map(|of| Some((*of, path.strip_prefix(of)?)))?;
     let inside = inside.strip_suffix(".rs")?;
-    let inside = inside.strip_suffix("/mod").unwrap_or(inside);
+    let inside = inside.trim_suffix("/mod");
     Some((of, inside.split('/').filter(|name| !matches!(*name, "lib" | "main")).collect()))
 }
 

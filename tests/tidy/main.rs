@@ -383,8 +383,7 @@ fn items(code: TokenStream) -> Vec<Item> {
                 while let Some(TokenTree::Punct(_)) = tokens.peek() {
                     tokens.next();
                 }
-                let attribute =
-                    tokens.next().map(|group| group.to_string().replace([' ', '\n'], "")).unwrap_or_default();
+                let attribute = tokens.next().map_or_default(|group| group.to_string().replace([' ', '\n'], ""));
                 item.is_test |= TEST_ONLY.contains(&attribute.as_str());
                 let is_derived = |name| attribute.starts_with("[derive(") && attribute.contains(name);
                 item.is_encoded |= is_derived("Serialize") && is_derived("Deserialize");

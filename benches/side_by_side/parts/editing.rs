@@ -28,7 +28,7 @@ const CLUSTERS: [(Kind, u16); 6] = [
 /// The number of nodes that a stream of edits goes to.
 const FEW: u16 = 5;
 const MODEL: Model = Model { zones: 1, names: 1000 };
-const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE: Duration = Duration::from_mins(1);
 /// An edit that is not on all servers after this time is an error.
 const EDIT_PATIENCE: Duration = Duration::from_secs(30);
 /// How often servers are queried for an edit, and how long to wait for an answer.

@@ -14,7 +14,7 @@ use crate::servers::{Kind, Server, Setup, Source};
 use crate::zones::{Queries, address_query, write_parked};
 use crate::{Options, blocklist};
 
-const PATIENCE: Duration = Duration::from_secs(900);
+const PATIENCE: Duration = Duration::from_mins(15);
 /// A server is idle if it takes less than a fifth of a core, and replaces no zone file, for this time. It is longer than any timer of its startup.
 const QUIET: Duration = Duration::from_secs(4);
 

@@ -19,7 +19,7 @@ use crate::servers::{Kind, Server, Setup};
 use crate::zones::{Layout, Model, address_query, write_numbered};
 
 const KINDS: [Kind; 4] = [Kind::Grapevine, Kind::Nsd, Kind::Knot, Kind::Bind];
-const PATIENCE: Duration = Duration::from_secs(300);
+const PATIENCE: Duration = Duration::from_mins(5);
 /// The number of measured single edits.
 const EDITS: u32 = 50;
 /// The number of measured saves of the whole file.

@@ -20,7 +20,7 @@ const MODEL: Model = Model { zones: 1, names: 1000 };
 /// So few queries that every resolver can cache all answers.
 const QUERIES: usize = 1 << 12;
 /// How long a server may take to its first answer.
-const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE: Duration = Duration::from_mins(1);
 const AT: [At; 2] = [SATURATION, MODERATE];
 /// The rate at which a resolver asks the upstream about each name before it is measured.
 const FIRST_RATE: u32 = 2000;

@@ -17,7 +17,7 @@ const QUERIES: usize = 1 << 16;
 const CONNECTIONS: usize = 8;
 /// Unanswered queries on each connection.
 const WINDOW: usize = 32;
-const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE: Duration = Duration::from_mins(1);
 /// The run ends if a connection receives nothing for this time.
 const SILENCE: Duration = Duration::from_secs(2);
 

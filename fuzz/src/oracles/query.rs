@@ -2,6 +2,7 @@
 //!
 //! The first two bytes select the transport and the server's settings, the rest is the query.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -225,7 +226,7 @@ fn compare_with_stream(query: &[u8], message: &Message<'_>, context: &Context<'_
     if is_transfer || context.may_transfer {
         return;
     }
-    assert!(matches!(answer(zones(), query, &on_stream, &mut response), Outcome::Respond));
+    assert_matches!(answer(zones(), query, &on_stream, &mut response), Outcome::Respond);
     let whole = Message::read(&response);
     if message.is_truncated() {
         // If a chain of aliases was cut off, its end can be unknown.

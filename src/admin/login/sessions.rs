@@ -15,9 +15,9 @@ const COOKIE: &str = "grapevine-session";
 /// Distinguishes sessions from other data that is encrypted with the same key.
 const PURPOSE: &str = "session";
 /// The idle timeout of a session.
-const LIFETIME: Duration = Duration::from_secs(30 * 86400);
+const LIFETIME: Duration = Duration::from_hours(30 * 24);
 /// The age at which a session in use is renewed.
-const RENEWED_AFTER: Duration = Duration::from_secs(86400);
+const RENEWED_AFTER: Duration = Duration::from_hours(24);
 /// The tolerated clock skew between nodes.
 const CLOCKS_DIFFER_S: u64 = 300;
 

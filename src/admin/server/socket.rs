@@ -157,6 +157,8 @@ async fn refuse_live(path: &Path) -> Result<(), ControlSocketError> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[tokio::test]
@@ -178,7 +180,7 @@ mod tests {
         assert!(path.exists(), "a dead process leaves its file");
         let live = ControlSocket::bind(&path).await.expect("the dead one's place");
         let error = ControlSocket::bind(&path).await.expect_err("a live one");
-        assert!(matches!(&error, ControlSocketError::InUse { .. }), "{error}");
+        assert_matches!(&error, ControlSocketError::InUse { .. }, "{error}");
         drop(live);
         ControlSocket::bind(&path).await.expect("a free place");
     }
@@ -189,11 +191,11 @@ mod tests {
         let path = directory.path().join("notes");
         fs::write(&path, "mine").expect("writable");
         let error = ControlSocket::bind(&path).await.expect_err("a file");
-        assert!(matches!(&error, ControlSocketError::NotASocket { .. }), "{error}");
+        assert_matches!(&error, ControlSocketError::NotASocket { .. }, "{error}");
         assert_eq!(fs::read_to_string(&path).expect("still there"), "mine");
         let long = directory.path().join("x".repeat(120));
-        assert!(matches!(ControlSocket::bind(&long).await, Err(ControlSocketError::TooLong { .. })));
+        assert_matches!(ControlSocket::bind(&long).await, Err(ControlSocketError::TooLong { .. }));
         let lost = directory.path().join("missing").join("x");
-        assert!(matches!(ControlSocket::bind(&lost).await, Err(ControlSocketError::Io { .. })));
+        assert_matches!(ControlSocket::bind(&lost).await, Err(ControlSocketError::Io { .. }));
     }
 }

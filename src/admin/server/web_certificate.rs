@@ -33,7 +33,7 @@ use crate::host::unix_time;
 
 /// The rotation period of a certificate. It is valid for two periods, because of clock skew and consoles that stay
 /// open.
-const PERIOD: Duration = Duration::from_secs(180 * 86400);
+const PERIOD: Duration = Duration::from_hours(180 * 24);
 /// The maximum number of cached certificates.
 const MAX_KEPT: usize = 64;
 /// The maximum number of distinct log messages about refused certificates in one run. Clients can cause them.

@@ -184,7 +184,7 @@ impl<J: Job> Runner<J> {
 
     fn start_due(&mut self) {
         for key in self.schedule.start(self.began.elapsed(), J::LIMITS) {
-            let mut state = self.last.get(&key).map(|last| last.state.clone()).unwrap_or_default();
+            let mut state = self.last.get(&key).map_or_default(|last| last.state.clone());
             let (job, cancellation) = (Arc::clone(&self.job), CancellationToken::new());
             self.cancellations.insert(key.clone(), cancellation.clone());
             self.running.spawn(async move {
@@ -229,7 +229,7 @@ impl<J: Job> Runner<J> {
             })
             .collect();
         let warning = failing.iter().min().map(|(label, error)| {
-            let label = label.as_ref().map(|label| format!(" for {label}")).unwrap_or_default();
+            let label = label.as_ref().map_or_default(|label| format!(" for {label}"));
             let error = match error {
                 Failure::Error(_) if !J::HAS_PUBLIC_ERRORS => "the node's log has the cause".to_owned(),
                 error => error.to_string(),

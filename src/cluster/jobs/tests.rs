@@ -44,7 +44,7 @@ impl Job for Probe {
         match self.0.load(Ordering::Relaxed) {
             FAILS => Err(std::io::Error::other("no route")),
             PANICS => panic!("on purpose"),
-            _ => Ok(Duration::from_secs(60)),
+            _ => Ok(Duration::from_mins(1)),
         }
     }
 }

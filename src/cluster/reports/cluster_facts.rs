@@ -47,8 +47,8 @@ fn health_of(report: &NodeReport) -> MemberHealth {
         version: report.release.clone(),
         started_ms: report.started_ms,
         queries: 0,
-        dns: details.map(|details| details.dns.clone()).unwrap_or_default(),
-        problems: details.map(|details| details.problems.clone()).unwrap_or_default(),
-        warnings: details.map(|details| details.warnings.clone()).unwrap_or_default(),
+        dns: details.map_or_default(|details| details.dns.clone()),
+        problems: details.map_or_default(|details| details.problems.clone()),
+        warnings: details.map_or_default(|details| details.warnings.clone()),
     }
 }

@@ -55,8 +55,8 @@ impl Lag {
             1 => format!("lacks 1 edit of {zone}"),
             edits => format!("lacks {edits} edits of {zone}"),
         };
-        let age = age.map(|age| format!(", for {}", span(age.as_secs()))).unwrap_or_default();
-        let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
+        let age = age.map_or_default(|age| format!(", for {}", span(age.as_secs())));
+        let cause = cause.map_or_default(|cause| format!(": {cause}"));
         format!("{node} {what}{age}{cause}")
     }
 }

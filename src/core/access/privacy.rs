@@ -52,6 +52,6 @@ impl Kind for ZonePrivacy {
 
     fn describe(_: Option<&Self>, after: Option<&Self>) -> String {
         let state = |row: &Self| if row.is_private { "private" } else { "public" };
-        after.map(|row| format!("{} is now {}", row.origin, state(row))).unwrap_or_default()
+        after.map_or_default(|row| format!("{} is now {}", row.origin, state(row)))
     }
 }

@@ -296,6 +296,6 @@ impl Kind for Rule {
 
     fn describe(before: Option<&Self>, after: Option<&Self>) -> String {
         let what = if after.is_some() { "added" } else { "removed" };
-        after.or(before).map(|rule| format!("rule {what}: {}", rule.text)).unwrap_or_default()
+        after.or(before).map_or_default(|rule| format!("rule {what}: {}", rule.text))
     }
 }

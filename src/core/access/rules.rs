@@ -157,7 +157,7 @@ impl Access {
         let (zone, view, own) = (&served.origin().without_view(), served.origin().view(), requester.key.as_ref());
         let rules = self.covering(requester, ClientAction::Update, zone);
         let rules = Vec::from_iter(rules.filter(|rule| rule.view() == view.as_ref()));
-        let view = view.map(|view| format!(" view={view}")).unwrap_or_default();
+        let view = view.map_or_default(|view| format!(" view={view}"));
         let missing = |detail: String| MissingRule(format!("{requester} update {zone}{detail}{view}"));
         if rules.is_empty() {
             return Err(missing(String::new()));

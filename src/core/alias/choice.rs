@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::observation::AliasTarget;
 
 /// How long an address is kept after the target last returned it.
-const KEPT: Duration = Duration::from_secs(300);
+const KEPT: Duration = Duration::from_mins(5);
 /// The maximum number of addresses per type.
 const MOST: usize = 200;
 
@@ -100,7 +100,7 @@ mod tests {
     }
 
     fn look(last: &[u8]) -> TargetLookup {
-        TargetLookup::Addresses([Some(set(last)), Some(BTreeSet::new())], Duration::from_secs(60))
+        TargetLookup::Addresses([Some(set(last)), Some(BTreeSet::new())], Duration::from_mins(1))
     }
 
     #[test]

@@ -10,10 +10,10 @@ use crate::observation::{AliasObservation, AliasTarget, Observation, replace_obs
 use crate::zone::{Alias, Change, Zone};
 
 /// The minimum interval between two versions of a zone for one alias with a target outside the cluster.
-const CHANGE_EVERY: Duration = Duration::from_secs(60);
+const CHANGE_EVERY: Duration = Duration::from_mins(1);
 /// How long a name keeps its former addresses while the lookups of a new target fail. It leaves time to correct a mistake, but
 /// the former target may soon be released, and serve another customer.
-pub const FORMER_ADDRESS_TIME: Duration = Duration::from_secs(3600);
+pub const FORMER_ADDRESS_TIME: Duration = Duration::from_hours(1);
 
 /// The state that the member keeps which resolves an alias.
 #[derive(Clone, Debug, Default)]

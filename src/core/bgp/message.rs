@@ -165,6 +165,8 @@ impl<'a> Parts<'a> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn open() -> Open {
@@ -190,7 +192,7 @@ mod tests {
         let Ok(Some((Message::Open(old), _))) = read(&old) else { panic!("{old:?}") };
         assert!((old.asn, old.takes_v4, old.takes_v6, old.has_long_numbers) == (65000, true, false, false), "{old:?}");
         let wide = message(1, &[4, 0xfd, 0xe8, 0, 180, 10, 0, 0, 1, 255, 255, 0, 9, 2, 0, 6, 1, 4, 0, 2, 0, 1]);
-        assert!(matches!(read(&wide), Ok(Some((Message::Open(Open { takes_v4: false, takes_v6: true, .. }), _)))));
+        assert_matches!(read(&wide), Ok(Some((Message::Open(Open { takes_v4: false, takes_v6: true, .. }), _))));
         for (broken, reason) in [
             (message(1, &[3, 0, 1, 0, 9, 1, 1, 1, 1, 0]), Notification::BAD_VERSION),
             (message(1, &[4, 0, 1]), Notification::BAD_OPEN),

@@ -123,7 +123,7 @@ pub(super) fn announce(prefix: IpNet, with: Attributes<'_>) -> Option<Vec<u8>> {
     if !large.is_empty() {
         attributes.extend(attribute(TRANSITIVE, code::LARGE_COMMUNITIES, &large));
     }
-    Some(update(&[], &attributes, &v4_hop.map(|_| nlri(prefix)).unwrap_or_default()))
+    Some(update(&[], &attributes, &v4_hop.map_or_default(|_| nlri(prefix))))
 }
 
 pub(super) fn withdraw(prefix: IpNet) -> Vec<u8> {
@@ -216,6 +216,6 @@ mod tests {
         let (last, dead) = (Some(Demotion::LastResort), Some(Demotion::Unanswered));
         let ranks = [(None, false), (None, true), (last, false), (last, true), (dead, false)];
         let ranks = ranks.map(|(demotion, is_backup)| Attributes { demotion, is_backup, ..EXTERNAL }.preference());
-        assert!(ranks.windows(2).all(|pair| pair[0].0 > pair[1].0 && pair[0].1 < pair[1].1), "{ranks:?}");
+        assert!(ranks.array_windows().all(|[a, b]| a.0 > b.0 && a.1 < b.1), "{ranks:?}");
     }
 }

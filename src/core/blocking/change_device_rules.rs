@@ -82,7 +82,7 @@ impl BlockingDraft {
     fn rule_owners(&mut self, client: &GroupMember) -> &mut BTreeSet<Name> {
         if self.rule_owners.is_none() {
             for DeviceRule { client, subject, .. } in
-                self.records_of(&policy_zone()).base().map(device_rules).unwrap_or_default()
+                self.records_of(&policy_zone()).base().map_or_default(device_rules)
             {
                 let owner = DeviceRule::owner(&client, &subject);
                 self.rule_owners.get_or_insert_default().entry(client).or_default().insert(owner);

@@ -232,7 +232,7 @@ impl Blocking {
                 name: name.clone(),
                 zone,
                 source: row.source.clone(),
-                wanted: rows.refreshes.get(name).map(|refresh| refresh.requested.clone()).unwrap_or_default(),
+                wanted: rows.refreshes.get(name).map_or_default(|refresh| refresh.requested.clone()),
                 purpose: if row.is_allowlist { ListPurpose::Allow } else { ListPurpose::Block },
                 groups: row.groups.clone(),
                 hours: row.hours,

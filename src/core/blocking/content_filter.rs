@@ -130,7 +130,7 @@ impl WantedFilter<'_> {
 
     /// They are the same on all nodes, so concurrent changes merge.
     fn names(self) -> impl Iterator<Item = String> {
-        let whom = self.group.map(|group| format!("{FOR_GROUP}{group}")).unwrap_or_default();
+        let whom = self.group.map_or_default(|group| format!("{FOR_GROUP}{group}"));
         let stem = String::from_iter(self.name.replace('_', "-").chars().take(MAX_STEM));
         (1..).map(move |number| {
             let name = if number == 1 { format!("{stem}{whom}") } else { format!("{stem}-{number}{whom}") };

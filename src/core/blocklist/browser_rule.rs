@@ -22,7 +22,7 @@ pub(super) fn is_typical(line: &str) -> bool {
 /// Whether the line is a name with an end anchor or modifiers, such as `|ads.example^` or `ads.example$important`.
 fn is_mask(line: &str) -> bool {
     let (pattern, modifiers) = split_modifiers(line);
-    let pattern = pattern.strip_prefix('|').unwrap_or(pattern);
+    let pattern = pattern.trim_prefix('|');
     let name = pattern.trim_end_matches(['^', '|']);
     let is_marked = name.len() < pattern.len() || modifiers.starts_with(|first: char| first.is_ascii_lowercase());
     let is_usual = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.*".contains(&byte);

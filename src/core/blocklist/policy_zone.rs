@@ -137,7 +137,7 @@ pub(super) fn packed(zone: &Zone) -> Zone {
 
 /// Why a name in wire form without the root cannot be a QNAME trigger below an origin. `None` if it can.
 fn unsupported(relative: &[u8], origin: &Name) -> Option<&'static str> {
-    let name = relative.strip_prefix(WILDCARD).unwrap_or(relative);
+    let name = relative.trim_prefix(WILDCARD);
     // Labels are encoded like character strings.
     match rdata::strings(name).last() {
         Some(last) if OTHER_TRIGGERS.contains(&last) => Some("a list cannot match addresses or name servers"),

@@ -126,7 +126,7 @@ fn has_no_address(zones: &ZoneSet, view: Option<&ViewName>, name: &Name) -> bool
 fn change_at(zone: &Zone, owner: &Name, dead: Option<&BTreeSet<Name>>) -> Option<Change> {
     let addresses = zone.get(owner.as_wire()).map(|entry| NameAddresses::of(zone, entry));
     let probe = addresses.as_ref().and_then(|it| Some(it.check.as_ref()?.probe.as_ref()?.fingerprint()));
-    let (probed, mut missing) = (addresses.map(|it| it.all()).unwrap_or_default(), dead.cloned().unwrap_or_default());
+    let (probed, mut missing) = (addresses.map_or_default(|it| it.all()), dead.cloned().unwrap_or_default());
     let is_stale = |observation: &Observation| match observation {
         Observation::Alias(_) | Observation::UnknownIpv6(_) | Observation::HasViews | Observation::ComputedDigest => {
             false

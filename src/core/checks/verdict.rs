@@ -16,7 +16,7 @@ const RISE: u32 = 2;
 /// An address flaps if it dies within this many seconds after a recovery.
 const FLAP_WINDOW_S: u64 = 300;
 /// The longest time that a flapping address must pass, unless [`RISE`] probes take longer.
-const MAX_HOLD: Duration = Duration::from_secs(60);
+const MAX_HOLD: Duration = Duration::from_mins(1);
 
 /// The latest results of one member's probes of a target.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

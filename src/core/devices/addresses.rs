@@ -124,7 +124,7 @@ impl DeviceTable {
             let known = KnownAddress { hardware: seen.hardware, host, told_s: seen_s, end: None, lease: None };
             self.addresses.insert(seen.address, known);
         }
-        changed.extend(before.map(|before| self.leave(seen.address, before)).unwrap_or_default());
+        changed.extend(before.map_or_default(|before| self.leave(seen.address, before)));
         if let Some(hardware) = seen.hardware {
             changed.extend(self.join(seen.address, hardware));
         }
@@ -300,7 +300,7 @@ impl DeviceTable {
 
     /// The addresses that have this MAC address.
     pub fn addresses_of(&self, hardware: HardwareAddress) -> &[IpAddr] {
-        self.devices.get(&hardware).map(|device| &device.all[..]).unwrap_or_default()
+        self.devices.get(&hardware).map_or_default(|device| &device.all[..])
     }
 
     /// All addresses.
@@ -316,7 +316,7 @@ impl DeviceTable {
     /// Forgets an address. Returns the addresses whose device information changed.
     pub fn forget(&mut self, address: IpAddr) -> Vec<IpAddr> {
         let known = self.addresses.remove(&address).and_then(|known| known.hardware);
-        let mut changed = known.map(|hardware| self.leave(address, hardware)).unwrap_or_default();
+        let mut changed = known.map_or_default(|hardware| self.leave(address, hardware));
         changed.push(address);
         changed
     }

@@ -50,7 +50,7 @@ pub(super) fn build(zone: &Zone, signer: Arc<ZoneSigner>) -> Zone {
     if denial == Denial::Nsec3 {
         members.sort();
     }
-    let first = members.first().map(|(place, _)| place.clone()).unwrap_or_default();
+    let first = members.first().map_or_default(|(place, _)| place.clone());
     let next = members.iter().skip(1).map(|(place, _)| place).chain([&first]);
     let records = members.iter().zip(next).map(|((place, types), next)| (place, denial.record(zone, next, types)));
     let mut signed_zone = match denial {
@@ -118,7 +118,7 @@ fn finish(signed_zone: &mut Zone, zone: &Zone, signer: Arc<ZoneSigner>) {
 /// Replaces the data of a name, and keeps the chain closed.
 fn set_name(signed_zone: &mut Zone, zone: &Zone, owner: &Name, entry: Option<NameEntry<'_>>, signer: &ZoneSigner) {
     let denial = signer.plan.denial;
-    let mut rrsets = entry.map(|entry| content(zone, entry, signer)).unwrap_or_default();
+    let mut rrsets = entry.map_or_default(|entry| content(zone, entry, signer));
     let types = types(&rrsets);
     let in_chain = signed_zone.rrset(owner, denial.rtype()).map(RrsetBuf::from);
     rrsets.extend(in_chain);

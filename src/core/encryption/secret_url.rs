@@ -122,7 +122,7 @@ fn is_random(text: &str) -> bool {
         return true;
     }
     let kinds: Vec<bool> = text.bytes().filter(u8::is_ascii_alphanumeric).map(|byte| byte.is_ascii_digit()).collect();
-    let turns = kinds.windows(2).filter(|pair| pair[0] != pair[1]).count();
+    let turns = kinds.array_windows().filter(|[a, b]| a != b).count();
     kinds.len() >= RANDOM_LENGTH && turns >= RANDOM_TURNS
 }
 

@@ -83,7 +83,7 @@ pub fn lease_changes(
     // A new claim comes after all known ones, whatever the clocks say.
     let new_s = stored.iter().map(|lease| lease.granted_s.saturating_add(1)).fold(now_s, u64::max);
     let lease = |&ValidLease { ref seen, expires_s }: &ValidLease| {
-        let hardware = seen.hardware.map(|hardware| hardware.to_string()).unwrap_or_default();
+        let hardware = seen.hardware.map_or_default(|hardware| hardware.to_string());
         let host = first_label(seen.host.as_deref().unwrap_or_default());
         let lease = Lease {
             node: node.to_owned(),

@@ -211,7 +211,7 @@ fn statements(
 
 /// The start of the data of the records that a change concerns.
 fn type_prefix(change: &Change) -> String {
-    change.rtype().map(|rtype| format!("{rtype} ")).unwrap_or_default()
+    change.rtype().map_or_default(|rtype| format!("{rtype} "))
 }
 
 fn ttl_in(draft: &NameDraft, prefix: &str) -> Option<u32> {

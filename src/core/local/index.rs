@@ -74,7 +74,7 @@ impl LocalNames {
             records.truncate(cname.max(1));
             self.conflicts.insert_mut(key.clone());
         }
-        let addresses = |zone: &Zone| zone.get(name.as_wire()).map(|entry| entry.addresses()).unwrap_or_default();
+        let addresses = |zone: &Zone| zone.get(name.as_wire()).map_or_default(|entry| entry.addresses());
         let before = addresses(&self.records);
         self.records.set(name, rrsets(&records));
         let has_ptr = |address: &IpAddr| !name.is_wildcard() && !address.is_loopback() && !address.is_unspecified();

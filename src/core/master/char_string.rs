@@ -43,12 +43,14 @@ pub(super) fn write_quoted(bytes: &[u8], out: &mut String) {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
     fn escapes_are_undone_and_written_again() {
         assert_eq!(&*decode(br#"a\065\"\\\;"#).expect("good escapes"), br#"aA"\;"#);
-        assert!(matches!(decode(b"plain"), Ok(Cow::Borrowed(b"plain"))));
+        assert_matches!(decode(b"plain"), Ok(Cow::Borrowed(b"plain")));
         assert!(decode(br"\25").is_err() && decode(br"\256").is_err() && decode(br"x\").is_err());
         let mut out = String::new();
         write_quoted(b"a\"b\\c\xc3\xa4;\n", &mut out);

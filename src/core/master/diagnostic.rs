@@ -75,7 +75,7 @@ impl Diagnostic {
         let tail = &text[start..];
         let length = tail.iter().position(|&byte| byte == b'\n').unwrap_or(tail.len());
         let line_text = &tail[..length];
-        let line_text = line_text.strip_suffix(b"\r").unwrap_or(line_text);
+        let line_text = line_text.trim_suffix(b"\r");
         let (source_line, caret) = excerpt(line_text, at - start);
         let mut message = printable(message);
         if level == Level::Error && has_no_break_space(line_text) {

@@ -278,6 +278,8 @@ impl Verb {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn parse(text: &str, verb: Option<Verb>) -> Result<EditLines, Vec<Diagnostic>> {
@@ -360,7 +362,7 @@ mod tests {
     fn a_soa_is_replaced_with_its_serial() {
         let edit = parse("@ 60 SOA ns hm 9 2 3 4 5", Some(Verb::Replace)).expect("it is legal");
         assert_eq!(edit.serial, Some(9));
-        assert!(matches!(&edit.changes[..], [Change::Soa(soa)] if soa.minimum == 5 && soa.ttl == 60));
+        assert_matches!(&edit.changes[..], [Change::Soa(soa)] if soa.minimum == 5 && soa.ttl == 60);
     }
 
     #[test]

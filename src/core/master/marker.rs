@@ -137,7 +137,7 @@ fn find_line<T>(text: &[u8], read: fn(&[u8]) -> Option<(T, &str)>) -> Option<(T,
     while let Some(keyword) = memchr::memmem::find(&text[start..], KEYWORD.as_bytes()) {
         start += memchr::memrchr(b'\n', &text[start..][..keyword]).map_or(0, |end| end + 1);
         let whole = text[start..].split(|&byte| byte == b'\n').next()?;
-        let line = whole.strip_suffix(b"\r").unwrap_or(whole);
+        let line = whole.trim_suffix(b"\r");
         if let Some((found, rest)) = read(line) {
             return Some((found, start..start + line.len() - rest.len()));
         }

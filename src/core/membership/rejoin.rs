@@ -38,7 +38,7 @@ const ANSWERED_BY: usize = 32;
 const RECHECKS_AT_ONCE: usize = 32;
 
 /// How long a refused node gets no announcements. After each one, it would list this node as alive for a while.
-const REFUSAL_TIME: Duration = Duration::from_secs(60);
+const REFUSAL_TIME: Duration = Duration::from_mins(1);
 
 impl Membership {
     /// Announces this node to some of the addresses where a member should be and is not, and sets the next timer.

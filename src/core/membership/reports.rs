@@ -110,7 +110,7 @@ impl Membership {
         for (these, without, kind, verb) in changes {
             for address in these.iter().filter(|address| !without.contains(address)) {
                 let cause = after.content().and_then(|report| report.address_problem(*address));
-                let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
+                let cause = cause.map_or_default(|cause| format!(": {cause}"));
                 self.log(after.addr, kind, format!("{verb} {address}{cause}"), now).address = Some(*address);
             }
         }

@@ -20,7 +20,7 @@ use crate::codec::encode;
 use crate::report::NodeReport;
 
 /// How long a member that left or failed is listed. It is also contacted for that long.
-pub(super) const SHOW_GONE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+pub(super) const SHOW_GONE: Duration = Duration::from_hours(30 * 24);
 
 /// The `since_ms` of a forgotten member. Of two times, the earlier one counts, so it spreads with the rosters.
 pub(super) const FORGOTTEN: u64 = 0;

@@ -69,8 +69,8 @@ impl BindServer {
     /// Reads the statements of a configuration. If it has several views, one must be chosen.
     pub fn read(statements: &[Statement], view: Option<&str>) -> Result<BindServer, Choice> {
         let view = choose(statements, view)?;
-        let options = last(statements, &["options"]).map(Statement::block).unwrap_or_default();
-        let of_view = view.map(Statement::block).unwrap_or_default();
+        let options = last(statements, &["options"]).map_or_default(Statement::block);
+        let of_view = view.map_or_default(Statement::block);
         let mut remotes = Remotes::default();
         remotes.collect(statements);
         remotes.collect(of_view);
@@ -109,7 +109,7 @@ impl BindServer {
             let template = value(zone.block(), "template");
             let template =
                 statements.iter().find(|it| template.is_some() && it.name() == "template" && it.word(1) == template);
-            let settings = [zone.block(), template.map(Statement::block).unwrap_or_default(), of_view, options];
+            let settings = [zone.block(), template.map_or_default(Statement::block), of_view, options];
             let restricts = |name, clients: &MatchClients| {
                 inherited(&settings, name).is_some_and(|it| !clients.are_admitted_by(it.block(), &acls))
             };
@@ -190,7 +190,7 @@ fn only_elsewhere<'s>(
 }
 
 fn notified(server: &Remote) -> String {
-    server.text() + &server.key.as_ref().map(|key| format!("#{key}")).unwrap_or_default()
+    server.text() + &server.key.as_ref().map_or_default(|key| format!("#{key}"))
 }
 
 /// Whether a zone or view is of the Internet's class, as all that matter are. The class is the word after the name.

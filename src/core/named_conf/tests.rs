@@ -1,5 +1,7 @@
 //! Configurations as users have them.
 
+use std::assert_matches;
+
 use super::*;
 
 fn server(text: &str, view: Option<&str>) -> Result<BindServer, Choice> {
@@ -58,8 +60,7 @@ fn included_files_take_the_place_of_their_statement_and_missing_ones_are_named()
     assert_eq!(Vec::from_iter(zones.map(|zone| zone.place.to_string())), ["zones:1", "named.conf:1"]);
     assert_eq!(Vec::from_iter(server.zones.iter().map(|zone| zone.origin.to_string())), ["a.example.", "b.example."]);
     assert!(shown(&server.left_out)[0].ends_with("include \"gone\""), "{:?}", server.left_out);
-    assert!(
-        matches!(&server.left_out[0].reason, LeftOutReason::MissingInclude(why) if why.starts_with("no such file"))
+    assert_matches!(&server.left_out[0].reason, LeftOutReason::MissingInclude(why) if why.starts_with("no such file")
     );
     let endless = expand(parse("a", "include \"a\";").expect("well-formed"), &mut |name, _| {
         Ok(vec![(name.to_owned(), "include \"a\";".to_owned())])
@@ -86,9 +87,8 @@ fn zones_are_found_with_their_files_and_primaries() {
     assert_eq!(sources[0], &ZoneSource::File("corp.db".to_owned()));
     assert_eq!(sources[1], &ZoneSource::Primaries(addresses.to_vec(), None));
     assert_eq!(sources[2], &ZoneSource::Primaries(vec!["192.0.2.9:53".to_owned()], "xfr".parse().ok()));
-    assert!(matches!(sources[3], ZoneSource::Nothing(NoContent::BinaryFile(_))));
-    assert!(
-        matches!(sources[4], ZoneSource::Nothing(NoContent::Forwarded { servers, .. }) if servers[0].starts_with("192.0.2.5"))
+    assert_matches!(sources[3], ZoneSource::Nothing(NoContent::BinaryFile(_)));
+    assert_matches!(sources[4], ZoneSource::Nothing(NoContent::Forwarded { servers, .. }) if servers[0].starts_with("192.0.2.5")
     );
     assert_eq!(sources[5], &ZoneSource::Nothing(NoContent::Hints));
     assert_eq!(sources.len(), 6);
@@ -253,7 +253,7 @@ fn a_secondary_zone_keeps_the_key_of_its_primary_s_network_and_is_not_transferre
     let primary = |address: &str, key: &str| ZoneSource::Primaries(vec![address.to_owned()], key.parse().ok());
     assert_eq!(source("192.0.2.1"), primary("192.0.2.1:53", "own"));
     assert_eq!(source("192.0.2.1 tls ephemeral; 192.0.2.2"), primary("192.0.2.2:53", "wide"));
-    assert!(matches!(source("list tls ephemeral"), ZoneSource::UnknownPrimaries(why) if why.contains("TLS")));
+    assert_matches!(source("list tls ephemeral"), ZoneSource::UnknownPrimaries(why) if why.contains("TLS"));
 }
 
 #[test]

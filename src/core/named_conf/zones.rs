@@ -213,7 +213,7 @@ pub(super) fn source(
         Some(kind @ ("forward" | "stub" | "static-stub")) => {
             let list = last(own, &["forwarders", "server-addresses", "primaries", "masters"]);
             let servers: Vec<String> =
-                list.map(|list| remotes.servers(list)).unwrap_or_default().iter().map(Remote::text).collect();
+                list.map_or_default(|list| remotes.servers(list)).iter().map(Remote::text).collect();
             ZoneSource::Nothing(NoContent::Forwarded { kind: kind.to_owned(), servers })
         }
         Some(kind) => ZoneSource::Nothing(NoContent::OtherType(kind.to_owned())),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The pause before the same message is reported again.
-const REPORT_AGAIN: Duration = Duration::from_secs(600);
+const REPORT_AGAIN: Duration = Duration::from_mins(10);
 /// The number of messages remembered. Beyond it the oldest may be reported again early.
 const MAX_MESSAGES: usize = 1024;
 

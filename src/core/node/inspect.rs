@@ -102,7 +102,7 @@ impl Node {
 
     /// The records of an edit that its history entry can lack.
     pub fn unserved_records(&self, zone: &Name, edit: Stamp) -> UnservedRecords {
-        self.replica().serving(zone).map(|zone| zone.unserved_records(edit)).unwrap_or_default()
+        self.replica().serving(zone).map_or_default(|zone| zone.unserved_records(edit))
     }
 
     /// The live records of a zone, or of one name in it, and the edits that they come from.

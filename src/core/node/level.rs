@@ -12,7 +12,7 @@ use crate::membership::{Identity, LEVEL, LOWEST_LEVEL};
 use crate::tables::ClusterLevel;
 
 /// How long the status reports a node of an incompatible release after its last message.
-const WARNING_TIME: Duration = Duration::from_secs(60);
+const WARNING_TIME: Duration = Duration::from_mins(1);
 /// The most such nodes that it reports.
 const MAX_WARNINGS: usize = 10;
 

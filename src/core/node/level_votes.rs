@@ -19,7 +19,7 @@ use crate::tables::{ClusterLevel, RowChange};
 const VOTE_TIME: Duration = Duration::from_secs(3);
 /// How long the nodes of a new cluster wait for seeds that have not answered. They can be members of a cluster with a lower
 /// level, whose older nodes would be refused once the two merge. A restart or an upgrade of a seed takes less time.
-const SEED_TIME: Duration = Duration::from_secs(120);
+const SEED_TIME: Duration = Duration::from_mins(2);
 /// The most addresses in one datagram, and the most members that receive it.
 const MAX_UNREACHED: usize = 32;
 

@@ -426,6 +426,8 @@ impl Pulled {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -444,7 +446,7 @@ mod tests {
         };
         let datagram = gossip_datagram(&gossip);
         assert!(datagram.len() <= membership::MAX_PAYLOAD, "{} bytes", datagram.len());
-        assert!(matches!(parse_datagram(&datagram), Ok(Datagram::Gossip(_))));
+        assert_matches!(parse_datagram(&datagram), Ok(Datagram::Gossip(_)));
         let base = DepsBase { batch: Some(Dot { actor, seq: u64::MAX }), hash: [0xff; 8] };
         let mut short = ShortBatch { base, batch: Enclosed { batch: Vec::new(), ..gossip.batches[0].clone() } };
         short.batch.batch = vec![0xff; MAX_RUMOUR - short.size()];

@@ -67,7 +67,7 @@ impl NameAddresses {
         let written_ttls = [RecordType::A, RecordType::AAAA].map(|rtype| entry.get(rtype).map(|rrset| rrset.ttl));
         let (mut ttls, mut from_alias) = (written_ttls, BTreeSet::new());
         if let Some(alias) = entry.alias() {
-            from_alias = zone.alias_observation(&alias).map(|it| it.addresses).unwrap_or_default();
+            from_alias = zone.alias_observation(&alias).map_or_default(|it| it.addresses);
             from_alias.retain(|address| written_ttls[family(address)].is_none());
             ttls = ttls.map(|ttl| ttl.or(Some(alias.address_ttl())));
         }

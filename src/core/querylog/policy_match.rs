@@ -36,8 +36,7 @@ impl PolicyMatch {
     /// A match in this zone.
     pub fn new(zone: &Name, rule: Option<LoggedRule<'_>>) -> PolicyMatch {
         let Some(LoggedRule { subject, hours, is_for_client }) = rule else { return zone.to_string()[..].into() };
-        let (hours, scope) =
-            (hours.map(Hours::to_label).unwrap_or_default(), if is_for_client { FOR_CLIENT } else { "" });
+        let (hours, scope) = (hours.map_or_default(Hours::to_label), if is_for_client { FOR_CLIENT } else { "" });
         format!("{zone}{SEPARATOR}{hours}{SEPARATOR}{scope}{SEPARATOR}{subject}")[..].into()
     }
 

@@ -135,7 +135,7 @@ pub fn search(block: &impl BlockContent, search: &QuerySearch) -> Option<Vec<Kep
             rcode,
             source,
             took_us: shown_us(selection.took[row]),
-            addresses: addresses.get(selection.name.get(row)).map(|packed| packed.to_vec()).unwrap_or_default(),
+            addresses: addresses.get(selection.name.get(row)).map_or_default(|packed| packed.to_vec()),
         })
     };
     rows.into_iter().map(query).collect()

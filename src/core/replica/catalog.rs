@@ -512,6 +512,8 @@ fn number(text: &str) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn take(catalog: &mut Catalog, changes: Vec<Change>) {
@@ -531,7 +533,7 @@ mod tests {
         assert_eq!(catalog.of(&origin).collect::<Vec<_>>(), [&member]);
         let stub = Stub { generation: 3, serial: 2_026_000_000 };
         let gone = catalog.delist(&origin, stub);
-        assert!(matches!(&gone[0], Change::Remove(key) if key.owner == member.owner()));
+        assert_matches!(&gone[0], Change::Remove(key) if key.owner == member.owner());
         take(&mut catalog, gone);
         assert_eq!(catalog.stub(&origin), Some(stub));
     }

@@ -95,7 +95,7 @@ impl ZoneState {
         };
         let changes = resolved.as_deref().unwrap_or(edit.changes);
         let soa = changes.iter().rev().find_map(|change| if let Change::Soa(soa) = change { Some(soa) } else { None });
-        batch.soa = soa.map(|soa| self.soa.difference(soa)).unwrap_or_default();
+        batch.soa = soa.map_or_default(|soa| self.soa.difference(soa));
         let mut implied = Vec::from_iter(self.retire_placeholder(changes, &mut batch.soa));
         if let Stating::Whole(whole) = stating {
             // A statement resolves a conflict even if it changes no record.

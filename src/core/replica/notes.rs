@@ -120,6 +120,7 @@ fn part_of(place: &Name, part: u8) -> Name {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::sync::Arc;
 
     use super::super::catalog::catalog_genesis;
@@ -160,6 +161,6 @@ mod tests {
     fn a_note_that_stays_is_not_removed() {
         let note = |text: &str| ZoneNote { rrset: None, text: text.to_owned() };
         let changes = change_notes(&name("corp.example."), &[note("a"), note("b")], &[note("b")]);
-        assert!(matches!(&changes[..], [Change::Remove(_), Change::Add(_)]));
+        assert_matches!(&changes[..], [Change::Remove(_), Change::Add(_)]);
     }
 }

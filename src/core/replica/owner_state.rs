@@ -95,7 +95,7 @@ impl OwnerState {
     /// The stamps of a record of this owner; empty if it is not live.
     pub(super) fn stamps_of(&self, key: &RecordKey) -> Stamps {
         let record = self.get(key.rtype).and_then(|rrset| rrset.record(&key.rdata));
-        record.map(|record| record.stamps.clone()).unwrap_or_default()
+        record.map_or_default(|record| record.stamps.clone())
     }
 
     /// Gives every write another time.

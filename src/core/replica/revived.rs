@@ -83,7 +83,7 @@ impl ZoneReplica {
 impl Replica {
     /// The edit that removes the revived records of a zone; empty if there are none.
     pub fn withdrawal(&self, origin: &Name) -> Vec<Change> {
-        let revived = self.serving(origin).map(ZoneReplica::revived).unwrap_or_default();
+        let revived = self.serving(origin).map_or_default(ZoneReplica::revived);
         revived.into_iter().map(Change::Remove).collect()
     }
 }

@@ -79,7 +79,7 @@ impl<'e> RrsetEdit<'e> {
             owner: self.owner.clone(),
             rtype: self.rtype,
             ttl: self.ttl,
-            replaces: self.live.get(self.rtype).map(RrsetState::ttl_dots).unwrap_or_default(),
+            replaces: self.live.get(self.rtype).map_or_default(RrsetState::ttl_dots),
         })
     }
 

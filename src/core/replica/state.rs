@@ -248,7 +248,7 @@ impl ZoneState {
 
     /// The live content of an owner.
     pub(super) fn live(&self, owner: &Name) -> OwnerState {
-        self.served.block(owner.as_wire()).map(|block| self.live_in(block)).unwrap_or_default()
+        self.served.block(owner.as_wire()).map_or_default(|block| self.live_in(block))
     }
 
     /// The live content of a block's owner.

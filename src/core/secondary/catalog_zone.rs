@@ -26,7 +26,7 @@ impl Kind for CatalogZone {
 
     fn describe(before: Option<&Self>, after: Option<&Self>) -> String {
         let state = if after.is_some() { "now" } else { "no longer" };
-        after.or(before).map(|row| format!("{} is {state} a catalog of all zones", row.origin)).unwrap_or_default()
+        after.or(before).map_or_default(|row| format!("{} is {state} a catalog of all zones", row.origin))
     }
 }
 

@@ -52,7 +52,7 @@ pub struct CatalogUpdate {
 
 impl FollowedCatalogs {
     fn read(zones: &ClusterSnapshot) -> FollowedCatalogs {
-        let listed = |origin| zones.get(origin).map(|catalog| members(catalog)).unwrap_or_default();
+        let listed = |origin| zones.get(origin).map_or_default(|catalog| members(catalog));
         let catalogs = catalogs(zones).map(|mirror| (mirror.clone(), listed(&mirror.origin))).collect();
         let first = catalog_notes(zones, NoteKind::Member);
         let first = first.iter().filter_map(|text| text.split_once(' '));
@@ -192,7 +192,7 @@ pub fn abandoned_zones(zones: &ClusterSnapshot) -> BTreeSet<Name> {
 
 /// The members of a catalog that nothing else refreshes. Some can have arrived after its adoption, or not yet.
 pub fn dependent_members(zones: &ClusterSnapshot, catalog: &Name) -> Vec<Name> {
-    let listed = zones.get(catalog).map(|zone| members(zone)).unwrap_or_default();
+    let listed = zones.get(catalog).map_or_default(|zone| members(zone));
     if listed.is_empty() {
         return Vec::new();
     }

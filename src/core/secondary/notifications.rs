@@ -23,9 +23,9 @@ const FIRST_RETRY: Duration = Duration::from_secs(1);
 /// The serial of a secondary that has answered is checked after this fraction of the pause.
 const CHECK_PART: u32 = 4;
 /// The maximum pause between retries.
-const MAX_RETRY: Duration = Duration::from_secs(60);
+const MAX_RETRY: Duration = Duration::from_mins(1);
 /// How long after a change its secondaries are notified. After that, they find it when they refresh the zone.
-const GIVE_UP: Duration = Duration::from_secs(300);
+const GIVE_UP: Duration = Duration::from_mins(5);
 /// The time between two messages when there are many. Each can cause a transfer.
 const PACE: Duration = Duration::from_millis(5);
 /// The burst allowance: how far messages may run ahead of this pace.

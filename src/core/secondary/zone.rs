@@ -113,7 +113,7 @@ impl Kind for MirroredZone {
 
     fn describe(before: Option<&Self>, after: Option<&Self>) -> String {
         let Some(MirroredZone { origin, primaries, .. }) = after else {
-            return before.map(|zone| format!("{} is no longer a secondary zone", zone.origin)).unwrap_or_default();
+            return before.map_or_default(|zone| format!("{} is no longer a secondary zone", zone.origin));
         };
         format!("{origin} follows {}", Vec::from_iter(primaries.iter().map(ToString::to_string)).join(", "))
     }

@@ -1,5 +1,6 @@
 //! The rules, each by itself. The simulator tries all of them together.
 
+use std::assert_matches;
 use std::net::IpAddr;
 
 use super::*;
@@ -107,7 +108,7 @@ fn an_address_is_handed_over_before_it_is_removed() {
     node.run(1200, None);
     node.holder.handle(HolderEvent::Fitness(Fitness::Stopping), node.now_ms);
     assert_eq!(node.run(300, Some(beat("ns2", Fitness::Fit, AddressPart::Ready))), []);
-    assert!(matches!(&node.holder.heartbeat(node.now_ms).parts[0].1, AddressPart::HandsOver(_, to) if to == "ns2"));
+    assert_matches!(&node.holder.heartbeat(node.now_ms).parts[0].1, AddressPart::HandsOver(_, to) if to == "ns2");
     let taken = Some(beat("ns2", Fitness::Fit, AddressPart::Holds(claim(2))));
     assert_eq!(node.run(400, taken.clone()), [], "queries can still be on their way here");
     assert_eq!(node.run(400, taken), [HolderEffect::Release(ADDRESS)]);
@@ -136,9 +137,9 @@ fn a_node_that_returns_gets_its_address_back_after_a_minute() {
     node.run(1200, None);
     let back = Some(beat(other, Fitness::Fit, AddressPart::Ready));
     node.run(50_000, back.clone());
-    assert!(matches!(node.holder.heartbeat(node.now_ms).parts[0].1, AddressPart::Holds(_)));
+    assert_matches!(node.holder.heartbeat(node.now_ms).parts[0].1, AddressPart::Holds(_));
     node.run(10_000, back);
-    assert!(matches!(node.holder.heartbeat(node.now_ms).parts[0].1, AddressPart::HandsOver(..)));
+    assert_matches!(node.holder.heartbeat(node.now_ms).parts[0].1, AddressPart::HandsOver(..));
 }
 
 const FOREIGN: Hardware = [0, 0, 0x5e, 0, 0x53, 1];
@@ -209,7 +210,7 @@ fn a_fight_for_the_address_does_not_fill_the_network() {
     let done = One::new().meet(200_000, &host);
     let defences = times(&done, |effect| matches!(effect, HolderEffect::Defend(_)));
     assert!(defences[0] < 21_000, "the first one comes at once: {defences:?}");
-    assert!(defences.windows(2).all(|pair| pair[1] - pair[0] >= 10_000), "{defences:?}");
+    assert!(defences.array_windows().all(|[a, b]| b - a >= 10_000), "{defences:?}");
     let all = times(&done, |effect| {
         matches!(effect, HolderEffect::Defend(_) | HolderEffect::Announce(_) | HolderEffect::Probe(_))
     });

@@ -95,7 +95,7 @@ impl Kind for Setting {
             Some(value) => format!("{} = {}", setting.key, without_secrets(&value)),
             None => format!("{} is not set any more", setting.key),
         };
-        after.map(describe).unwrap_or_default()
+        after.map_or_default(describe)
     }
 }
 

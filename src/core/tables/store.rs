@@ -115,7 +115,7 @@ impl Tables {
                 let id = RowId { table: schema.table, key };
                 let records = changed
                     .entry(id)
-                    .or_insert_with_key(|id| self.slot(id).map(|slot| slot.records.clone()).unwrap_or_default());
+                    .or_insert_with_key(|id| self.slot(id).map_or_default(|slot| slot.records.clone()));
                 if is_added {
                     records.insert(record.clone())
                 } else {

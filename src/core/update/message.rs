@@ -164,6 +164,8 @@ pub fn response(message: &[u8], rcode: Rcode, reason: &str) -> Option<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use domain::base::{Name as WireName, Ttl};
     use domain::rdata::{A, Txt};
 
@@ -190,10 +192,9 @@ mod tests {
         let bytes = message.finish();
         let update = ZoneUpdate::read(&bytes).expect("an update");
         assert_eq!(update.zone.to_string(), "corp.example.");
-        assert!(
-            matches!(&update.prerequisites[..], [Prerequisite::RrsetIs(_, RecordType::A, rdatas)] if rdatas.len() == 1)
+        assert_matches!(&update.prerequisites[..], [Prerequisite::RrsetIs(_, RecordType::A, rdatas)] if rdatas.len() == 1
         );
-        assert!(matches!(&update.changes[..], [Change::Add(text), Change::Remove(_)] if text.ttl == 60));
+        assert_matches!(&update.changes[..], [Change::Add(text), Change::Remove(_)] if text.ttl == 60);
         for length in 0..bytes.len() {
             assert!(ZoneUpdate::read(&bytes[..length]).is_err());
         }

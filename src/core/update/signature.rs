@@ -69,7 +69,7 @@ pub fn check(message: &[u8], access: &Access, now_s: u64) -> SignatureCheck {
             let is_forged = error.error() == TsigRcode::FORMERR && key.is_some();
             let is_known = error.error() != TsigRcode::BADKEY;
             let built = error.build_message(&signed, MessageBuilder::new_vec());
-            let mut response = built.map(|response| response.finish()).unwrap_or_default();
+            let mut response = built.map_or_default(|response| response.finish());
             if is_forged && response.len() > HEADER + 4 {
                 // The error precedes the length of the other data, which is empty.
                 let at = response.len() - 4;

@@ -12,13 +12,13 @@ use serde::{Deserialize, Serialize};
 /// The number of failed logins per client before throttling begins.
 const FREE_FOR_CLIENT: u32 = 4;
 /// The maximum delay for a client.
-const MAX_WAIT_OF_CLIENT: Duration = Duration::from_secs(300);
+const MAX_WAIT_OF_CLIENT: Duration = Duration::from_mins(5);
 /// The number of failed logins per user name, from any client, before throttling begins.
 const FREE_FOR_NAME: u32 = 50;
 /// The delay after each further failure.
 const WAIT_FOR_NAME: Duration = Duration::from_secs(10);
 /// How long an attempt counts.
-const MEMORY: Duration = Duration::from_secs(15 * 60);
+const MEMORY: Duration = Duration::from_mins(15);
 /// The maximum number of attempts that a node records.
 const MAX_NOTED: usize = 10_000;
 

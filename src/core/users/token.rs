@@ -55,7 +55,7 @@ impl Kind for Token {
     fn describe(before: Option<&Self>, after: Option<&Self>) -> String {
         match after {
             Some(Token { name, scope, .. }) => format!("token {name} added: {scope}"),
-            None => before.map(|token| format!("token {} removed", token.name)).unwrap_or_default(),
+            None => before.map_or_default(|token| format!("token {} removed", token.name)),
         }
     }
 }

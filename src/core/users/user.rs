@@ -60,7 +60,7 @@ impl Kind for User {
 
     fn describe(before: Option<&Self>, after: Option<&Self>) -> String {
         let Some(User { name, rights, hash }) = after else {
-            return before.map(|user| format!("user {} removed", user.name)).unwrap_or_default();
+            return before.map_or_default(|user| format!("user {} removed", user.name));
         };
         match before {
             None => format!("user {name} added: {rights}"),

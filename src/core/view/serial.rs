@@ -18,7 +18,7 @@ pub(super) struct ViewSerials<'z> {
 
 impl<'z> ViewSerials<'z> {
     pub(super) fn new(zones: &'z ZoneSet) -> ViewSerials<'z> {
-        let deleted = zones.get(&catalog_name()).map(|catalog| deleted_zones(catalog)).unwrap_or_default();
+        let deleted = zones.get(&catalog_name()).map_or_default(|catalog| deleted_zones(catalog));
         ViewSerials { zones, deleted }
     }
 

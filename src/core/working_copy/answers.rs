@@ -22,7 +22,7 @@ impl WorkingCopy {
                 return Vec::new();
             }
             FileState::Asked { saved: None, .. } => {
-                let error = result.err().map(|error| error.to_string()).unwrap_or_default();
+                let error = result.err().map_or_default(|error| error.to_string());
                 return vec![FileEffect::Reply(Err(error)), FileEffect::Reload(Duration::ZERO)];
             }
             other => {

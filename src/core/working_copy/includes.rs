@@ -79,7 +79,7 @@ impl IncludeBases {
             }
         }
         let zones = (!bases.is_empty()).then(|| file.zone_with(&with_main).zip(file.zone_with(&bases))).flatten();
-        let mut changes = zones.map(|(with_main, base)| with_main.diff(&base)).unwrap_or_default();
+        let mut changes = zones.map_or_default(|(with_main, base)| with_main.diff(&base));
         // The author of a shared file has seen the records that the zone excludes, and may have replaced them too.
         changes.extend(file.unused_exclusions().into_iter().map(Change::AddDefault));
         // A generator that still writes its own value of an RRset has not tried to remove the newer one.
@@ -198,7 +198,7 @@ impl IncludedFile {
 fn included(file: &ZoneFile) -> impl Iterator<Item = (&str, &str, &[u8])> {
     let mut sources = file.sources();
     let directory = sources.next().map_or("", |(main, _)| main.trim_end_matches(|letter| letter != '/'));
-    sources.map(move |(path, text)| (path.strip_prefix(directory).unwrap_or(path), path, text))
+    sources.map(move |(path, text)| (path.trim_prefix(directory), path, text))
 }
 
 fn marker_in(text: &[u8]) -> Option<Marker> {

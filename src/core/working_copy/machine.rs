@@ -537,7 +537,7 @@ impl WorkingCopy {
         file.applied = file.applied.max(applied.map_or(0, |applied| applied.serial));
         (file.agrees, file.offered, file.state) = (false, None, FileState::Settled);
         file.is_half_written = false;
-        let kept = saved.offset.as_ref().map(|offset| offset.kept.clone()).unwrap_or_default();
+        let kept = saved.offset.as_ref().map_or_default(|offset| offset.kept.clone());
         let is_kept_changed = std::mem::replace(&mut file.taken_out, kept) != file.taken_out;
         if kind == DirectoryKind::Declared || file.shared.is_some() {
             file.declared = Some(Box::new(text.clone()));

@@ -1,5 +1,7 @@
 //! The working copy without files or a node: one event at a time, and the resulting actions.
 
+use std::assert_matches;
+
 use super::held::Decision;
 use super::*;
 use crate::node::{Applied, Command, CommandError, NoVersion};
@@ -178,7 +180,7 @@ fn an_unknown_version_holds_the_file_until_a_node_knows_it() {
     let nowhere = NoVersion::Away { zone: origin(), serial: 4, members: vec!["ns2".to_owned()] };
     scene.tell(FileEvent::Found(marker, Err(nowhere)));
     assert_eq!(scene.cause(), Some(&HoldReason::UnknownVersion));
-    assert!(matches!(scene.tell(FileEvent::Retry)[..], [FileEffect::Find(_)]));
+    assert_matches!(scene.tell(FileEvent::Retry)[..], [FileEffect::Find(_)]);
     let found = FoundVersion::from(zone(4, &["www"]));
     assert_eq!(changes(&scene.tell(FileEvent::Found(marker, Ok(Arc::new(found))))), ["+mine.example."]);
 }
@@ -208,7 +210,7 @@ fn a_save_that_was_stored_before_a_crash_is_not_made_again() {
         Scene { copy: WorkingCopy::new("ns1", DirectoryKind::Edited, std::slice::from_ref(note), &ZoneSet::default()) };
     scene.publish(&zone(3, &["www"]));
     let effects = scene.tell(read(SavedText { arrival: Arrival::Found, ..saved }));
-    assert!(matches!(effects[..], [FileEffect::Outdated]), "{effects:?}");
+    assert_matches!(effects[..], [FileEffect::Outdated], "{effects:?}");
     assert_eq!(scene.copy.to_write(&origin()).map(|zone| zone.serial()), Some(3));
 }
 
@@ -220,7 +222,7 @@ fn a_save_is_merged_though_the_node_has_no_notes_about_the_file() {
     scene.publish(&stored);
     let saved = SavedText { arrival: Arrival::Found, ..text(&zone(1, &["www", "mine"]), Some(1)) };
     let effects = scene.tell(read(saved));
-    assert!(matches!(effects[..], [FileEffect::Find(marker)] if marker.serial == 1), "{effects:?}");
+    assert_matches!(effects[..], [FileEffect::Find(marker)] if marker.serial == 1, "{effects:?}");
 }
 
 #[test]
@@ -231,7 +233,7 @@ fn a_file_whose_note_is_damaged_does_not_bring_a_deleted_zone_back() {
     let mut scene = Scene { copy };
     scene.publish_without_zone();
     let effects = scene.tell(read(SavedText { arrival: Arrival::Found, ..text(&zone(1, &["www"]), None) }));
-    assert!(matches!(effects[..], [FileEffect::Shown, FileEffect::MoveAside]), "{effects:?}");
+    assert_matches!(effects[..], [FileEffect::Shown, FileEffect::MoveAside], "{effects:?}");
 }
 
 #[test]
@@ -241,7 +243,7 @@ fn a_zone_that_is_deleted_before_its_first_file_was_read_stays_deleted() {
     scene.copy.offer(&saved.text.zone, saved.text.marker);
     scene.publish_without_zone();
     let effects = scene.tell(read(SavedText { arrival: Arrival::Found, ..saved }));
-    assert!(matches!(effects[..], [FileEffect::Shown, FileEffect::MoveAside]), "{effects:?}");
+    assert_matches!(effects[..], [FileEffect::Shown, FileEffect::MoveAside], "{effects:?}");
 }
 
 #[test]
@@ -267,8 +269,7 @@ fn a_file_that_is_removed_and_written_anew_while_a_new_node_starts_is_deployed()
     let effects = scene.tell(FileEvent::Retry);
     let [FileEffect::Ask(command)] = &effects[..] else { panic!("{effects:?}") };
     let Command::FromFile { command, .. } = &**command else { panic!("{command:?}") };
-    assert!(
-        matches!(&**command, Command::Declare(declare) if declare.content.has_same_content(&zone(1, &["www", "new"])))
+    assert_matches!(&**command, Command::Declare(declare) if declare.content.has_same_content(&zone(1, &["www", "new"]))
     );
 }
 
@@ -300,7 +301,7 @@ fn what_the_node_cannot_take_now_is_asked_again() {
     let mut scene = Scene::new(DirectoryKind::Edited, &zone(1, &["www"]));
     scene.tell(read(text(&zone(1, &["www", "mine"]), Some(1))));
     let effects = scene.tell(FileEvent::Answered(Err(CommandError::Busy)));
-    assert!(matches!(effects[..], [FileEffect::Wait(_)]), "{effects:?}");
+    assert_matches!(effects[..], [FileEffect::Wait(_)], "{effects:?}");
     assert!(scene.cause().is_none() && scene.copy.is_busy(&origin()));
     assert_eq!(changes(&scene.tell(FileEvent::Retry)), ["+mine.example."]);
 }
@@ -313,7 +314,7 @@ fn a_zone_whose_file_was_never_written_stays_held_until_it_is() {
     // The directory is read again and again.
     let effects = scene.tell(FileEvent::Missing);
     assert_eq!(scene.cause(), Some(&HoldReason::Unwritable));
-    assert!(matches!(effects[..], [FileEffect::Outdated]), "{effects:?}");
+    assert_matches!(effects[..], [FileEffect::Outdated], "{effects:?}");
 }
 
 #[test]
@@ -358,7 +359,7 @@ fn a_file_from_a_downtime_is_compared_with_the_same_version_after_every_restart(
         scene.publish(&newest);
         let found = SavedText { arrival: Arrival::Found, ..text(&zone(1, &["www"]), None) };
         let effects = scene.tell(read(found));
-        assert!(matches!(effects[..], [FileEffect::Find(marker)] if marker.serial == 1), "{effects:?}");
+        assert_matches!(effects[..], [FileEffect::Find(marker)] if marker.serial == 1, "{effects:?}");
     }
 }
 
@@ -460,7 +461,7 @@ fn a_save_that_is_too_large_for_the_note_is_looked_up_when_its_copy_is_saved_aga
     saved.text.marker = saved.text.marker.map(|marker| marker.written_by("ns1"));
     let file = scene.copy.file(&origin());
     file.note = file.note.after(&saved.text, Some(&zone(1, &["www"]))).after_large_save(&saved.text);
-    assert!(matches!(scene.tell(read(saved))[..], [FileEffect::Find(_)]));
+    assert_matches!(scene.tell(read(saved))[..], [FileEffect::Find(_)]);
 }
 
 #[test]

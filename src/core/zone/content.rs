@@ -38,7 +38,7 @@ impl Soa {
     pub fn from_rdata(ttl: u32, rdata: &[u8]) -> Option<Soa> {
         let fields = super::rdata::fields(RecordType::SOA, rdata).ok()?;
         let bytes = |index: usize| &rdata[fields[index].1.clone()];
-        let number = |index: usize| bytes(index).try_into().map(u32::from_be_bytes).unwrap_or_default();
+        let number = |index: usize| bytes(index).try_into().map_or_default(u32::from_be_bytes);
         Some(Soa {
             ttl,
             mname: Rdata::new(bytes(0)),

@@ -131,7 +131,7 @@ pub(super) fn rrset_pairs<'z>(
 
 /// The rdatas of one RRset that another lacks.
 pub(super) fn only_in<'z>(one: Option<Rrset<'z>>, other: Option<Rrset<'z>>) -> impl Iterator<Item = &'z [u8]> {
-    let mut others: SmallVec<&[u8], 2> = other.map(|other| other.rdatas().collect()).unwrap_or_default();
+    let mut others: SmallVec<&[u8], 2> = other.map_or_default(|other| other.rdatas().collect());
     others.sort_unstable();
     one.into_iter().flat_map(Rrset::rdatas).filter(move |rdata| others.binary_search(rdata).is_err())
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 /// The interval of a probe without that option.
 const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);
 /// The permitted intervals.
-const INTERVALS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(24 * 3600);
+const INTERVALS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_hours(24);
 /// The status codes of a working server without that option.
 const DEFAULT_STATUSES: RangeInclusive<u16> = 200..=299;
 /// The most bytes in a path. Web servers accept about 8 KB for the whole request line.
@@ -175,7 +175,7 @@ impl Probe {
                 self.statuses = statuses.ok_or(invalid("status", "codes from 200 to 599, as in 200,300-399"))?;
             }
             ("host", ProbeProtocol::Http | ProbeProtocol::Https) => {
-                let host = value.strip_suffix('.').unwrap_or(value).to_ascii_lowercase();
+                let host = value.trim_suffix('.').to_ascii_lowercase();
                 self.host = Some(Some(host).filter(|host| is_host_name(host)).ok_or(invalid("host", "a host name"))?);
             }
             ("verify", ProbeProtocol::Https) => {

@@ -82,7 +82,7 @@ fn expression(text: &[u8]) -> Result<(), &'static str> {
         return Err("i is the only flag after the last delimiter");
     }
     let groups = groups(pattern)?;
-    let used = replacement.windows(2).filter(|pair| pair[0] == b'\\' && pair[1].is_ascii_digit());
+    let used = replacement.array_windows().filter(|[a, b]| *a == b'\\' && b.is_ascii_digit());
     match used.map(|pair| usize::from(pair[1] - b'0')).find(|&group| group == 0 || group > groups) {
         Some(_) => Err("the replacement refers to a group that the pattern lacks"),
         None => Ok(()),

@@ -92,6 +92,8 @@ fn older_values(before: &Soa, after: &Soa, now: &Soa) -> Soa {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::super::difference::tests::content;
     use super::super::{Record, ZoneContent};
     use super::*;
@@ -152,7 +154,7 @@ mod tests {
         let zone = |soa: Soa| Zone::from_content(&ZoneContent::new("example.".parse().expect("a name"), soa));
         let (before, after) = (zone(soa(1, 300)), zone(soa(2, 300)));
         let taken = zone(soa(2, 420)).reverted(&before, &after);
-        assert!(matches!(&taken.changes[..], [Change::Soa(found)] if *found == soa(1, 420)), "{taken:?}");
+        assert_matches!(&taken.changes[..], [Change::Soa(found)] if *found == soa(1, 420), "{taken:?}");
         let taken = zone(soa(3, 300)).reverted(&before, &after);
         assert!(taken.changes.is_empty() && taken.stays.len() == 1, "{taken:?}");
     }

@@ -394,9 +394,9 @@ impl Zone {
         let hash = NameHash::of(owner);
         let before = self.table.find(hash, |known| known == owner);
         let (existed, children) = before.map_or((false, 0), |entry| (entry.exists(), entry.children));
-        let old = before.map(|entry| self.tally(&entry.block)).unwrap_or_default();
+        let old = before.map_or_default(|entry| self.tally(&entry.block));
         let block = block.or_else(|| (children > 0).then(|| Block::new(owner, &[], b"")));
-        let new = block.as_ref().map(|block| self.tally(block)).unwrap_or_default();
+        let new = block.as_ref().map_or_default(|block| self.tally(block));
         self.bytes = self.bytes - old.bytes + new.bytes;
         self.record_count = self.record_count - old.records + new.records;
         self.cuts = self.cuts - old.cuts + new.cuts;

@@ -81,7 +81,7 @@ impl AccessFeature {
         }
         let remedy =
             if is_logout { "they store it when they can" } else { "repeat the request when a node can store it" };
-        let except = confirmation.unconfirmed().map(|names| format!(" except {names}")).unwrap_or_default();
+        let except = confirmation.unconfirmed().map_or_default(|names| format!(" except {names}"));
         Err(refusal.and(&format!(
             "no other node could store it either. All nodes{except} refuse the credential until they restart; {remedy}"
         )))

@@ -21,7 +21,7 @@ use crate::zone::{Alias, Change, Name, Zone};
 const MAX_UPDATES: usize = 1024;
 /// The bounds of the interval between lookups of a target, regardless of its TTL.
 const LEAST_PAUSE: Duration = Duration::from_secs(5);
-const MOST_PAUSE: Duration = Duration::from_secs(3600);
+const MOST_PAUSE: Duration = Duration::from_hours(1);
 /// The retry interval after an inconclusive lookup.
 const TRY_AGAIN: Duration = Duration::from_secs(10);
 /// The retry interval for a target without addresses.

@@ -58,7 +58,7 @@ fn has_address(zone: &Zone, owner: &Name) -> bool {
 
 /// The addresses that a name has by its alias.
 pub(crate) fn alias_addresses(zone: &Zone, alias: &Alias) -> BTreeSet<IpAddr> {
-    zone.get(alias.owner.as_wire()).map(|entry| NameAddresses::of(zone, entry).from_alias).unwrap_or_default()
+    zone.get(alias.owner.as_wire()).map_or_default(|entry| NameAddresses::of(zone, entry).from_alias)
 }
 
 /// The problem with the target of an alias, if there is one. `now` is the time since 1970.
@@ -88,7 +88,7 @@ fn problem(zone: &Zone, alias: &Alias, note: &AliasObservation, now: Duration) -
         AliasTarget::Answers => (zone.has_unknown_ipv6(alias) && zone.rrset(owner, RecordType::AAAA).is_none())
             .then(|| format!("{owner} is an alias of {target}, whose AAAA lookup fails: AAAA queries get SERVFAIL")),
         AliasTarget::Silent(since_s) => {
-            let time = lasting(since_s).map(|time| format!(" for {time}")).unwrap_or_default();
+            let time = lasting(since_s).map_or_default(|time| format!(" for {time}"));
             Some(format!("{owner} is an alias of {target}, whose lookup has failed{time}: {last}"))
         }
         AliasTarget::Missing(since_s) => {

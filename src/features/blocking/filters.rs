@@ -21,7 +21,7 @@ use crate::blocking::{
 use crate::host::spawn_blocking;
 
 /// How long a download of the registry is reused, and a failed one.
-const KEEP: Duration = Duration::from_secs(3600);
+const KEEP: Duration = Duration::from_hours(1);
 const KEEP_FAILURE: Duration = Duration::from_secs(10);
 /// How long a request waits for the download.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(8);

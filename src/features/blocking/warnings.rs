@@ -151,7 +151,7 @@ fn of_zones(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
         zone.effect_on(zones, name).filter(|effect| (*effect == PolicyEffect::Allowed) != new.is_allowed)?;
         let (verb, command) = if new.is_allowed { ("blocks", "allow") } else { ("allows", "block") };
         let owner = group.as_ref().map_or("a rule".to_owned(), |group| format!("the group {group}"));
-        let (name, when) = (new.subject.to_text(), zone.hours.map(|hours| format!(" {hours}")).unwrap_or_default());
+        let (name, when) = (new.subject.to_text(), zone.hours.map_or_default(|hours| format!(" {hours}")));
         let mut options = String::from_iter(group.iter().map(|group| format!(" --group {group}")));
         if let Some(schedule) = zone.hours.map(Hours::to_schedule) {
             options += &format!(" --from {} --to {}", schedule.from, schedule.to);

@@ -101,7 +101,7 @@ impl CheckReport {
             }
         }
         let state = entry.map(|entry| NameAddresses::of(zone, entry));
-        let addresses = state.as_ref().map(|state| addresses_of(zone, name, state, networks)).unwrap_or_default();
+        let addresses = state.as_ref().map_or_default(|state| addresses_of(zone, name, state, networks));
         let ttl = state.as_ref().and_then(|state| addresses.iter().map(|it| state.ttl(&it.address)).max());
         let mut report = CheckReport {
             name: name.clone(),
@@ -188,7 +188,7 @@ fn addresses_of(
             state: health,
             since_ms: verdict.as_ref().and_then(|it| it.since_s).map(|since_s| since_s.saturating_mul(1000)),
             reason,
-            nodes: verdict.filter(|_| failure.is_some()).map(|verdict| verdict.nodes).unwrap_or_default(),
+            nodes: verdict.filter(|_| failure.is_some()).map_or_default(|verdict| verdict.nodes),
             results: Vec::new(),
             target: target.ok(),
         }

@@ -13,7 +13,7 @@ use crate::node::Command;
 use crate::zone::{Name, Zone};
 
 /// The pause after a run. A zone runs earlier as soon as it needs changes.
-const PAUSE: Duration = Duration::from_secs(3600);
+const PAUSE: Duration = Duration::from_hours(1);
 
 pub(super) struct CheckUpkeepJob {
     pub(super) cluster: Cluster,

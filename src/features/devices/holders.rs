@@ -62,7 +62,7 @@ impl NamedAddresses {
             return;
         }
         let blocking = zones.state().blocking();
-        let rules = zones.get(&policy_zone()).map(|zone| device_rules(zone)).unwrap_or_default();
+        let rules = zones.get(&policy_zone()).map_or_default(|zone| device_rules(zone));
         let clients =
             blocking.groups.iter().flat_map(|group| &group.clients).chain(rules.iter().map(|rule| &rule.client));
         let of_devices = blocking.devices.iter().flat_map(|device| &device.addresses).copied();

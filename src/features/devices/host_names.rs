@@ -11,9 +11,9 @@ use tokio::time::{Instant, timeout};
 use crate::serve::ClientAnswers;
 
 /// How long the result of a lookup is used without another one.
-const FRESH: Duration = Duration::from_secs(60);
+const FRESH: Duration = Duration::from_mins(1);
 /// How long it is kept.
-const KEPT: Duration = Duration::from_secs(3600);
+const KEPT: Duration = Duration::from_hours(1);
 /// How long a list waits for the lookups. Later lists continue them.
 const LOOKUP_TIME: Duration = Duration::from_secs(1);
 /// The most concurrent lookups. Routers are small.

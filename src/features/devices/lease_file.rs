@@ -102,7 +102,7 @@ mod tests {
     fn shown(text: &str) -> Vec<String> {
         let (leases, _) = leases(text, &[], 1_700_000_000, 1_700_000_000);
         let text = |ValidLease { seen: lease, .. }: &ValidLease| {
-            let hardware = lease.hardware.map(|hardware| hardware.to_string()).unwrap_or_default();
+            let hardware = lease.hardware.map_or_default(|hardware| hardware.to_string());
             format!("{} {hardware} {}", lease.address, lease.host.as_deref().unwrap_or("-"))
         };
         leases.iter().map(text).collect()

@@ -28,7 +28,7 @@ const MAX_TOLD: usize = 1000;
 /// The maximum number of unanswered messages. Further sightings wait.
 const MAX_WAITING: usize = 512;
 /// How often a node requests all sightings from another, in case it has missed a message.
-const ASK_EVERY: Duration = Duration::from_secs(300);
+const ASK_EVERY: Duration = Duration::from_mins(5);
 /// The pause before it looks for another member that answers, or that lacks its sightings.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 /// How often a restarted node looks for its first member. Until it has one, it does not know the devices of the others.

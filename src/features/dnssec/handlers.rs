@@ -165,12 +165,11 @@ pub(crate) async fn sign(
     let denial = denial.unwrap_or(if was_hashed { Denial::Nsec3 } else { Denial::Nsec });
     let earlier = dnssec.plans_of(&origin);
     // In a merge, no earlier command may count as later than this plan. A simultaneous takeover has the next serial, and may.
-    let set_ms = SigningPlan::for_serial(&earlier, zone.serial).map(|it| it.set_ms).unwrap_or_default();
+    let set_ms = SigningPlan::for_serial(&earlier, zone.serial).map_or_default(|it| it.set_ms);
     // A member that has missed the end of an earlier signing must not bring its keys back, and neither must a deleted zone.
     let gone = SigningPlan::joined(&earlier)
         .filter(|it| is_foreign || it.keys.is_empty())
-        .map(|it| it.with_keys(keys.clone(), now_s).gone)
-        .unwrap_or_default();
+        .map_or_default(|it| it.with_keys(keys.clone(), now_s).gone);
     let mut plan = SigningPlan { gone, set_ms, ..SigningPlan::new(origin, now_s, keys, denial) };
     if request.denial.is_some() {
         plan.set_ms.denial = set_ms.next(wall_ms());

@@ -24,12 +24,12 @@ use crate::transaction::{Diagnostic, WarningCode};
 use crate::zone::{Name, catalog_name, serial_gt};
 
 /// How often the plans are checked. A changed plan or a due step triggers an earlier check.
-const LOOK_EVERY: Duration = Duration::from_secs(60);
+const LOOK_EVERY: Duration = Duration::from_mins(1);
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 /// How long a command waits for a renewal.
 const RENEWAL_TIME: Duration = Duration::from_secs(3);
 /// The intervals of DS queries to the parent: normally, and while a change is pending.
-const ASK_PARENT_EVERY: Duration = Duration::from_secs(600);
+const ASK_PARENT_EVERY: Duration = Duration::from_mins(10);
 const ASK_PARENT_SOON: Duration = Duration::from_secs(10);
 /// The number of parents queried concurrently.
 const PARENTS_AT_ONCE: usize = 16;

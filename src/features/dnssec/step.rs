@@ -120,7 +120,7 @@ impl SigningStep {
             ),
             Self::Complete if !rollover.is_empty() => "The parent zone has the right DS records:".into(),
             Self::Complete => {
-                let next = next_s.map(|_| format!(" The next rollover is {when}.")).unwrap_or_default();
+                let next = next_s.map_or_default(|_| format!(" The next rollover is {when}."));
                 format!("The parent zone has the key's DS record.{next} There is nothing to do. The DS records:")
             }
             Self::WrongDs => {

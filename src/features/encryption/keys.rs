@@ -17,7 +17,7 @@ use crate::serve::CookieRoots;
 
 /// How long a key rotation may take for its next step. Until then no other rotation can begin: members that took part
 /// in different ones would end with different keys.
-const EXCHANGE_TIME: Duration = Duration::from_secs(120);
+const EXCHANGE_TIME: Duration = Duration::from_mins(2);
 
 /// The keys, and everything that is derived from them.
 pub(crate) struct NodeKeys {

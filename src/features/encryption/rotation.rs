@@ -23,7 +23,7 @@ use crate::inquiry::ChangeClusterKey;
 use crate::tables::Trouble;
 
 /// The maximum lifetime of an invitation.
-const MAX_VALID: Duration = Duration::from_secs(24 * 3600);
+const MAX_VALID: Duration = Duration::from_hours(24);
 
 /// How long a member may take to write its key file.
 const WRITE_TIME: Duration = Duration::from_secs(10);

@@ -118,7 +118,7 @@ pub(crate) async fn ask(
             .for_each(|it| it.reason = Some(reason.to_owned()));
     }
     answers.sort_by(|a, b| a.node.cmp(&b.node));
-    let is_same = answers.windows(2).all(|pair| pair[0].is_like(&pair[1]));
+    let is_same = answers.array_windows().all(|[a, b]| a.is_like(b));
     let down = node_status.missing().map(|member| member.name.clone()).collect();
     let view = shared.zones_for(client).view().cloned();
     Ok(Json(AskReport { name, rtype: rtype.to_string(), answers, is_same, down, view }))

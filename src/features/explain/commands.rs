@@ -101,7 +101,7 @@ fn render(report: &AskReport, explaining: &str) -> String {
 }
 
 fn view_line(view: Option<&ViewName>) -> String {
-    view.map(|view| format!("the client is in the view {view}\n")).unwrap_or_default()
+    view.map_or_default(|view| format!("the client is in the view {view}\n"))
 }
 
 /// The members with their times. Of many, only how many.

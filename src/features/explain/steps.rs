@@ -148,7 +148,7 @@ pub(crate) async fn explain(
              in resolver.routes instead"
         ));
     }
-    let cached = first_outside.zip(resolver).map(|(name, resolver)| resolver.cached(&name)).unwrap_or_default();
+    let cached = first_outside.zip(resolver).map_or_default(|(name, resolver)| resolver.cached(&name));
     let domain = psl::domain_str(name.to_string().trim_end_matches('.')).map(str::to_owned);
     let group = client.filter(|_| caller.may(Needs::QueryReader, None)).and_then(|it| shared.devices.group_of(it));
     Ok(Json(ExplainReport { answer, steps, cached, view: served.view().cloned(), domain, group }))

@@ -24,7 +24,7 @@ const RECENT_ENTRIES: usize = 100;
 /// The most changes that a conflict shows.
 const MAX_SHOWN: usize = 5;
 /// Each key needs one run.
-const PAUSE: Duration = Duration::from_secs(24 * 3600);
+const PAUSE: Duration = Duration::from_hours(24);
 
 /// Keeps the edits in this node's history that a deletion had not seen.
 pub(super) struct KeepEditsJob(pub(super) Arc<HistoryFeature>);

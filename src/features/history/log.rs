@@ -155,7 +155,7 @@ pub(crate) async fn show(
         return streamed(JSON, move |out| {
             let lines = signed_lines(&signed);
             let head = if is_private { format!("{PRIVATE_LINE}\n") } else { String::new() };
-            let text = head + &origin.view().as_ref().map(view_comment).unwrap_or_default() + &lines.concat();
+            let text = head + &origin.view().as_ref().map_or_default(view_comment) + &lines.concat();
             let (serial, records) = (signed.soa().serial, lines.len());
             Ok(serde_json::to_writer(out, &VersionReport { origin, serial, records, text })?)
         })
@@ -173,7 +173,7 @@ pub(crate) async fn show(
     let zones = shared.cluster.zones.load().zones().clone();
     streamed(JSON, move |out| {
         let current = zones.get(&origin).filter(|current| current.serial() == zone.serial());
-        let comments = current.map(|current| alias_comments(current)).unwrap_or_default();
+        let comments = current.map_or_default(|current| alias_comments(current));
         let text = String::from_utf8(render(&zone, None)).map_err(std::io::Error::other)? + &comments;
         let (serial, records) = (zone.soa().serial, zone.written_count());
         Ok(serde_json::to_writer(out, &VersionReport { origin, serial, records, text })?)

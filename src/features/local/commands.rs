@@ -156,11 +156,11 @@ fn rows(report: &LocalReport) -> Vec<[String; 4]> {
         report.domains.iter().map(|it| [&it.name.to_string(), "-", it.mode.name(), "domain"].map(str::to_owned));
     let records =
         report.records.iter().map(|it| [it.name.to_string(), it.ttl.to_string(), it.data.clone(), "record".to_owned()]);
-    let domain = report.device_domain.as_ref().map(Name::to_string).unwrap_or_default();
+    let domain = report.device_domain.as_ref().map_or_default(Name::to_string);
     let devices = report.devices.iter().flatten().map(|it| {
         let addresses = Vec::from_iter(it.addresses.iter().map(ToString::to_string)).join(" ");
         let addresses = if addresses.is_empty() { "no known address".to_owned() } else { addresses };
-        let refusal = it.refusal.map(|refusal| format!(", refused: {refusal}")).unwrap_or_default();
+        let refusal = it.refusal.map_or_default(|refusal| format!(", refused: {refusal}"));
         let source = if it.is_given { "device" } else { "lease" };
         [format!("{}.{domain}", it.host), DEFAULT_TTL.to_string(), addresses, format!("{source}{refusal}")]
     });

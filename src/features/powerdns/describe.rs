@@ -112,7 +112,7 @@ fn describe(shared: &PowerDnsFeature, zone: &Zone, zones: &ZoneSet, mirrors: &BT
     };
     json!({
         "id": id, "name": name, "url": format!("/api/v1/servers/localhost/zones/{id}"), "kind": kind,
-        "masters": mirror.map(primaries).unwrap_or_default(), "serial": zone.soa().serial,
+        "masters": mirror.map_or_default(primaries), "serial": zone.soa().serial,
         "notified_serial": zone.soa().serial, "edited_serial": zone.soa().serial,
         "dnssec": shared.dnssec.has_signatures(zone.origin()), "account": kept.account.unwrap_or_default(),
         "catalog": "", "last_check": 0,

@@ -134,7 +134,7 @@ impl PowerDnsFeature {
     ) -> Result<HeaderMap, ApiError> {
         let removal = (!removed.is_empty())
             .then(|| EntryChange::Rows(removed.iter().map(|it| RowChange::remove::<Rule>(it)).collect()));
-        let revocations = removal.as_ref().map(|it| it.revocations(&self.cluster.zones.load())).unwrap_or_default();
+        let revocations = removal.as_ref().map_or_default(|it| it.revocations(&self.cluster.zones.load()));
         let only_removes = parts.is_empty() && added.is_empty();
         parts.extend(added.iter().map(EntryChange::add_rule).chain(removal).map(Part::from));
         let headers = match self.commit(caller, zone, parts, deadline, lock).await {

@@ -79,7 +79,7 @@ impl PastRule {
 /// The rule in parentheses after a space, if it was logged.
 pub(super) fn rule_note(matched: &PolicyMatch) -> String {
     let Some(LoggedRule { subject, hours, is_for_client }) = matched.rule() else { return String::new() };
-    let hours = hours.map(|hours| format!(" {hours}")).unwrap_or_default();
+    let hours = hours.map_or_default(|hours| format!(" {hours}"));
     format!(" ({subject}{}{hours})", if is_for_client { " for this client" } else { "" })
 }
 

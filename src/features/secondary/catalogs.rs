@@ -28,7 +28,7 @@ const TTL: u32 = 0;
 
 /// The minimum and maximum interval between comparisons of a catalog with the zones.
 const LEAST_PAUSE: Duration = Duration::from_millis(900);
-const LONGEST_PAUSE: Duration = Duration::from_secs(3600);
+const LONGEST_PAUSE: Duration = Duration::from_hours(1);
 
 /// Keeps the member lists of the catalog zones up to date.
 pub(crate) struct CatalogJob(pub(crate) Cluster);

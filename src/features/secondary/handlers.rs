@@ -100,7 +100,7 @@ fn configuration_of(zones: &ClusterSnapshot, origin: &Name) -> Option<MirroredZo
 /// The command that configures a secondary zone with its primaries.
 pub(crate) fn follow_command(mirror: &MirroredZone) -> String {
     let primaries: String = mirror.primaries.iter().map(|primary| format!(" {primary}")).collect();
-    let key = mirror.key.as_ref().map(|key| format!(" --key {key}")).unwrap_or_default();
+    let key = mirror.key.as_ref().map_or_default(|key| format!(" --key {key}"));
     let catalog = if mirror.is_catalog { " --catalog" } else { "" };
     format!("grapevine zone mirror {}{primaries}{key}{catalog}", mirror.origin)
 }

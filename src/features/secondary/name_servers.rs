@@ -12,7 +12,7 @@ use crate::resolver::{ResolverSlot, by_system, resolved};
 use crate::zone::{Name, RecordType, Rrset, Zone, ZoneSet};
 
 /// How long an address from outside the node's zones is cached.
-const ADDRESS_AGE: Duration = Duration::from_secs(60);
+const ADDRESS_AGE: Duration = Duration::from_mins(1);
 /// The maximum number of names whose addresses are cached.
 const MAX_KEPT: usize = 10_000;
 /// The maximum number of name servers notified per zone.

@@ -32,7 +32,7 @@ const STEP_TIME: Duration = Duration::from_secs(15);
 /// The timeout after a lone newer SOA. PowerDNS sends the zone after it; other servers mean that they have no IXFR.
 const LONE_SOA_TIME: Duration = Duration::from_secs(3);
 /// The time limit of a whole transfer.
-const TOTAL_TIME: Duration = Duration::from_secs(3600);
+const TOTAL_TIME: Duration = Duration::from_hours(1);
 /// How long a primary that hangs is skipped. The next attempts block other zones for about as long, if they time out too.
 pub(super) const SKIP_TIME: Duration = Duration::from_secs(40);
 /// A primary is skipped after this many consecutive timeouts. A single one can be a lost datagram.

@@ -44,7 +44,7 @@ const MAX_TRANSFERS: usize = 16;
 const MAX_FROM_PRIMARY: usize = 4;
 /// The bounds of the refresh interval, regardless of the SOA.
 const LEAST_REFRESH: Duration = Duration::from_secs(5);
-const MOST_REFRESH: Duration = Duration::from_secs(24 * 3600);
+const MOST_REFRESH: Duration = Duration::from_hours(24);
 /// The first retry interval while there is no SOA. It grows with each failure: the primary may be starting.
 const FIRST_RETRY: Duration = Duration::from_secs(1);
 const LAST_RETRY: Duration = Duration::from_secs(30);
@@ -52,7 +52,7 @@ const LAST_RETRY: Duration = Duration::from_secs(30);
 const LAST_ATTEMPT: Duration = Duration::from_secs(2);
 
 /// How long a transfer can take that began before a zone left its catalog.
-const LONGEST_TRANSFER: Duration = Duration::from_secs(3600);
+const LONGEST_TRANSFER: Duration = Duration::from_hours(1);
 
 /// Refreshes the secondary zones.
 pub(crate) struct RefreshJob {

@@ -16,7 +16,7 @@ use crate::report::{NodeDetails, NodeReport};
 use crate::{certificate, late_address};
 
 /// A certificate that is valid for less time than this is reported. Programs such as certbot renew it 30 days before.
-const CERTIFICATE_TIME: Duration = Duration::from_secs(14 * 86_400);
+const CERTIFICATE_TIME: Duration = Duration::from_hours(14 * 24);
 
 impl Feature for StatusFeature {
     fn routes() -> Vec<ApiRoute> {

@@ -166,7 +166,7 @@ impl ViewsFeature {
             types.find(|it| {
                 change.rtype().is_none_or(|rtype| rtype == *it) && own.is_none_or(|own| !own.displaces(*it))
             })?;
-            let rtype = change.rtype().map(|rtype| format!(" {rtype}")).unwrap_or_default();
+            let rtype = change.rtype().map_or_default(|rtype| format!(" {rtype}"));
             let remedy = format!("`grapevine record add {origin} '{name}' HIDE{rtype}` hides it");
             Some(format!("the view inherits {name}{rtype} from the base; {remedy}"))
         })

@@ -11,7 +11,7 @@ use crate::text::span;
 use crate::zone::RecordType;
 
 /// A signature that is valid for less time than this is reported. Signers renew them days before.
-const SIGNATURE_TIME: Duration = Duration::from_secs(3 * 86_400);
+const SIGNATURE_TIME: Duration = Duration::from_hours(3 * 24);
 
 impl ZonesFeature {
     /// Zones with the placeholder name server, which have lost their last one or never had one.

@@ -23,7 +23,7 @@ use crate::working_copy::HeldOn;
 use crate::zone::{Name, serial_gt};
 
 /// The default timeout of a wait.
-const DEFAULT_WAIT: Duration = Duration::from_secs(60);
+const DEFAULT_WAIT: Duration = Duration::from_mins(1);
 
 /// The pause before members are queried again after they served different versions. It doubles each time.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);

@@ -20,7 +20,7 @@ use crate::private_file;
 /// The file in the data directory.
 const FILE: &str = "access.json";
 /// How often the file is written at most. A crash loses the uses since then.
-const WRITE_EVERY: Duration = Duration::from_secs(60);
+const WRITE_EVERY: Duration = Duration::from_mins(1);
 /// The most credentials whose last use is kept: more than a cluster can have. Only those that exist are ever added.
 const MAX_USES: usize = 4096;
 /// The most bytes of a text from outside.

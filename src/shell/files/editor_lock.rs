@@ -21,7 +21,7 @@ const PROCESS: std::ops::Range<usize> = 24..28;
 const MACHINE: std::ops::Range<usize> = 68..108;
 
 /// The greatest age of a lock from another machine. This machine cannot see whether that editor is still running.
-const OLD: Duration = Duration::from_secs(24 * 3600);
+const OLD: Duration = Duration::from_hours(24);
 
 /// Whether an editor has this file open and is still running. The lock file of vim and nano is `.NAME.swp`, that of a second vim
 /// `.NAME.swo`, and that of emacs `.#NAME`.

@@ -283,8 +283,7 @@ mod tests {
             "shop.example.",
         ];
         assert_eq!(Vec::from_iter(zones), expected);
-        let why =
-            |file: &str| listing.ignored.get(&directory.path().join(file)).map(String::as_str).unwrap_or_default();
+        let why = |file: &str| listing.ignored.get(&directory.path().join(file)).map_or_default(String::as_str);
         assert!(why("db.a.example.signed").contains("name it a.example.zone"), "{:?}", listing.ignored);
         assert!(why("notes.txt").contains("name it shop.example.zone"), "{:?}", listing.ignored);
         assert!(why("b.example.zone.txt").contains("name it b.example.zone"), "{:?}", listing.ignored);

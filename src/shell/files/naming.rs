@@ -170,7 +170,7 @@ pub(super) fn zone_of_file(file: &str, head: &[u8], plain: impl Fn(&str) -> Opti
 
 /// The file's name without `db.` and all endings: `db.example.org.signed` is of `example.org`.
 fn stem(file: &str) -> &str {
-    let mut stem = file.strip_prefix("db.").unwrap_or(file);
+    let mut stem = file.trim_prefix("db.");
     while let Some(shorter) =
         ENDINGS.iter().find_map(|ending| stem.strip_suffix(ending)).filter(|rest| !rest.is_empty())
     {

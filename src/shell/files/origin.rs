@@ -27,7 +27,7 @@ const ROOT: &str = "root";
 
 /// The path of a zone's file in the zone directory. That of an overlay is in its view's subdirectory.
 pub fn file_name(origin: &Name) -> String {
-    origin.view().map(|view| format!("{view}/")).unwrap_or_default() + &stem(&origin.without_view()) + EXTENSION
+    origin.view().map_or_default(|view| format!("{view}/")) + &stem(&origin.without_view()) + EXTENSION
 }
 
 /// The longest name without its extension for which the file can be written.
@@ -146,7 +146,7 @@ pub(super) fn of_stem(stem: &str) -> Option<Name> {
         return Some(Name::root());
     }
     let mut name = Name::root();
-    for written in stem.strip_suffix('.').unwrap_or(stem).rsplit('.') {
+    for written in stem.trim_suffix('.').rsplit('.') {
         let mut label = unescape(written)?;
         // An underscore that was written as %5f stays one.
         if let Some(at) = classless(&label, b'_').filter(|_| is_reverse(&name) && written.contains('_')) {

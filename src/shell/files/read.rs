@@ -424,7 +424,7 @@ mod tests {
         fs::rename(&other, &path).expect("a rename");
         assert!(!old.proves_unchanged(&path));
         // If the server's clock is ahead, its times prove nothing.
-        assert!(!dated(&path, SystemTime::now() + Duration::from_secs(3600)).proves_unchanged(&path));
+        assert!(!dated(&path, SystemTime::now() + Duration::from_hours(1)).proves_unchanged(&path));
     }
 
     #[test]

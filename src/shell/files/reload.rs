@@ -128,7 +128,7 @@ impl FileWork {
 
     /// Plans to read the file if it may have changed.
     pub(super) fn check(&mut self) {
-        let sources = self.entry.as_ref().map(|entry| entry.sources.clone()).unwrap_or_default();
+        let sources = self.entry.as_ref().map_or_default(|entry| entry.sources.clone());
         if sources.is_empty() || sources.iter().any(SourceFile::may_have_changed) {
             self.reload_after(QUIET);
         }

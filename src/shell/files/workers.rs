@@ -73,7 +73,7 @@ impl Lane {
     fn timeout(self) -> Duration {
         match self {
             Lane::Small => Duration::from_millis(100),
-            Lane::Large => Duration::from_secs(60),
+            Lane::Large => Duration::from_mins(1),
         }
     }
 }

@@ -13,7 +13,7 @@ const ALONE_ON_IPV4: Duration = Duration::from_secs(6);
 /// How long a node with members stays on IPv6. An IPv4 node without members comes before that.
 const TOGETHER_ON_IPV6: Duration = Duration::from_secs(20);
 /// After this silence, an announcement is from a new node.
-const FORGET_AFTER: Duration = Duration::from_secs(120);
+const FORGET_AFTER: Duration = Duration::from_mins(2);
 
 /// The times of the first and the last announcement from the other family.
 #[derive(Debug, Default)]

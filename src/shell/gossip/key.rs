@@ -244,6 +244,7 @@ fn parse_lines(bytes: &[u8], path: &Path) -> Result<Vec<ClusterKey>, KeyError> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::fs;
 
     use super::*;
@@ -280,7 +281,7 @@ mod tests {
         Keyring::save_new(&path, &key).unwrap();
         let loaded = Keyring::load(&path).unwrap();
         assert_eq!((loaded.keyring.keys(), loaded.exposed), (&[key.clone()][..], false));
-        assert!(matches!(Keyring::save_new(&path, &key), Err(KeyError::Exists(_))));
+        assert_matches!(Keyring::save_new(&path, &key), Err(KeyError::Exists(_)));
         assert_ne!(key, ClusterKey::generate());
         assert!(!format!("{key:?}").contains(&key.to_base64()));
     }
@@ -305,16 +306,16 @@ mod tests {
         let path = dir.path().join("cluster.key");
         assert!(Keyring::load(&path).unwrap_err().to_string().contains("grapevine key generate"));
         fs::write(&path, "# nothing\n").unwrap();
-        assert!(matches!(Keyring::load(&path), Err(KeyError::Empty(_))));
+        assert_matches!(Keyring::load(&path), Err(KeyError::Empty(_)));
         for bad in ["secret", "AAAA", "\u{fffd}"] {
             fs::write(&path, format!("# one\n{}\n{bad}\n", ClusterKey([7; 32]).to_base64())).unwrap();
             let message = Keyring::load(&path).unwrap_err().to_string();
             assert!(message.contains("cluster.key, line 3") && !message.contains("BwcH"), "{message}");
         }
         fs::write(&path, [0xff, 0xfe]).unwrap();
-        assert!(matches!(Keyring::load(&path), Err(KeyError::Malformed { line: 1, .. })));
+        assert_matches!(Keyring::load(&path), Err(KeyError::Malformed { line: 1, .. }));
         fs::write(&path, format!("{}\n", ClusterKey([7; 32]).to_base64()).repeat(17)).unwrap();
-        assert!(matches!(Keyring::load(&path), Err(KeyError::TooMany(_))));
-        assert!(matches!(Keyring::load(dir.path()), Err(KeyError::Io { .. })));
+        assert_matches!(Keyring::load(&path), Err(KeyError::TooMany(_)));
+        assert_matches!(Keyring::load(dir.path()), Err(KeyError::Io { .. }));
     }
 }

@@ -76,7 +76,7 @@ impl AddressChoice<'_> {
             Vec::from_iter(routes.flat_map(|source| {
                 let link = links.iter().find(|link| link.networks.iter().any(|network| network.addr() == source));
                 // The kernel can prefer a service address or a temporary one.
-                let mut usable = link.filter(|link| is_meant(link)).map(|link| self.usable(link)).unwrap_or_default();
+                let mut usable = link.filter(|link| is_meant(link)).map_or_default(|link| self.usable(link));
                 usable.retain(|ip| ip.is_ipv4() == source.is_ipv4() && !ip.is_loopback());
                 if usable.contains(&source) { vec![source] } else { usable }
             }))

@@ -167,6 +167,8 @@ fn associated(cluster: &str, header: &[u8]) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use proptest::prelude::*;
 
     use super::*;
@@ -220,7 +222,7 @@ mod tests {
         let (mut a, mut b) = pair();
         let datagrams: Vec<_> = (0..3).map(|_| a.seal(HERE, b"x")).collect();
         for datagram in datagrams.iter().rev() {
-            assert!(matches!(b.open(HERE, datagram), Ok(Opened::Payload(_))));
+            assert_matches!(b.open(HERE, datagram), Ok(Opened::Payload(_)));
         }
         for datagram in &datagrams {
             assert_eq!(b.open(HERE, datagram), Err(OpenError::Replayed));
@@ -235,7 +237,7 @@ mod tests {
         assert!(b.open(HERE, &recorded[0]).is_ok());
         let mut restarted = sealer("home", &[1]);
         for datagram in &recorded {
-            assert!(matches!(restarted.open(HERE, datagram), Ok(Opened::Introduction(_))));
+            assert_matches!(restarted.open(HERE, datagram), Ok(Opened::Introduction(_)));
         }
         assert_eq!(send(&mut a, &mut restarted, b"y"), Ok(b"y".to_vec()));
     }
@@ -248,7 +250,7 @@ mod tests {
         let open = |cluster| Sealer::new(Arc::new(Secrets::new(cluster, &Keyring::insecure())));
         assert_eq!(send(&mut open("home"), &mut open("home"), b"x"), Ok(b"x".to_vec()));
         assert_eq!(send(&mut open("home"), &mut open("away"), b"x"), Err(OpenError::Forged));
-        assert!(matches!(send(&mut open("home"), &mut a, b"x"), Err(OpenError::UnknownKey(_))));
+        assert_matches!(send(&mut open("home"), &mut a, b"x"), Err(OpenError::UnknownKey(_)));
     }
 
     #[test]

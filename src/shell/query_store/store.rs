@@ -24,7 +24,7 @@ use crate::querylog::{
 /// How long answers wait, so that many are taken at once.
 const COLLECT_EVERY: Duration = Duration::from_millis(200);
 /// How often the disk gets the queries of a block that still grows.
-const WRITE_EVERY: Duration = Duration::from_secs(60);
+const WRITE_EVERY: Duration = Duration::from_mins(1);
 /// The buffer capacity for answers that is kept between two rounds.
 const KEPT_CAPACITY: usize = 1 << 14;
 /// How soon a disk that took nothing is tried again.
@@ -136,7 +136,7 @@ impl QueryStore {
         if exclusions.is_empty() {
             return;
         }
-        let blocking = self.zones.get().map(|zones| Arc::clone(zones.load().state().blocking())).unwrap_or_default();
+        let blocking = self.zones.get().map_or_default(|zones| Arc::clone(zones.load().state().blocking()));
         let mut clients = HashMap::new();
         answers.retain_mut(|NotedAnswer { client, hardware, name, .. }| {
             let is_ignored = *clients.entry((*client, *hardware)).or_insert_with(|| {

@@ -11,7 +11,7 @@ use crate::metrics::{Metrics, UpstreamTime};
 use crate::querylog::{AnswerSource, FoundQueries, GapCause, QuerySearch, WantedClients};
 use crate::zone::{Name, RecordType};
 
-const DAY: Duration = Duration::from_secs(86_400);
+const DAY: Duration = Duration::from_hours(24);
 
 fn settings(directory: &Path) -> QuerySettings {
     QuerySettings {
@@ -53,7 +53,7 @@ fn end(store: Arc<QueryStore>) {
     let (left, began) = (Arc::downgrade(&store), Instant::now());
     drop(store);
     while left.strong_count() > 0 {
-        assert!(began.elapsed() < Duration::from_secs(60), "the thread still works");
+        assert!(began.elapsed() < Duration::from_mins(1), "the thread still works");
         std::thread::yield_now();
     }
 }
@@ -234,7 +234,7 @@ fn run(directory: &Path, start_ms: u64, length: Duration) -> (usize, u64) {
 
 #[test]
 fn starts_with_a_wrong_clock_delete_no_queries_and_no_figures() {
-    let minute = Duration::from_secs(60);
+    let minute = Duration::from_mins(1);
     for wrong_ms in [TODAY_MS - 2 * DAY_MS, 1000, TODAY_MS + 10 * DAY_MS, 2 * TODAY_MS] {
         let directory = tempfile::tempdir().expect("a directory");
         run(directory.path(), TODAY_MS, minute);
@@ -249,7 +249,7 @@ fn starts_with_a_wrong_clock_delete_no_queries_and_no_figures() {
 #[test]
 fn queries_expire_once_the_clock_has_run_steadily() {
     let directory = tempfile::tempdir().expect("a directory");
-    let hour = Duration::from_secs(3600);
+    let hour = Duration::from_hours(1);
     run(directory.path(), TODAY_MS, hour);
     assert_eq!(run(directory.path(), TODAY_MS + 10 * DAY_MS, DAY + hour).0, 1, "after a long downtime");
     run(directory.path(), 2 * TODAY_MS, hour);
@@ -259,7 +259,7 @@ fn queries_expire_once_the_clock_has_run_steadily() {
 #[test]
 fn figures_have_no_expired_clients_after_a_long_downtime() {
     let directory = tempfile::tempdir().expect("a directory");
-    run(directory.path(), TODAY_MS, Duration::from_secs(60));
+    run(directory.path(), TODAY_MS, Duration::from_mins(1));
     for (now_ms, clients) in [(TODAY_MS + 60 * DAY_MS, 0), (TODAY_MS + DAY_MS, 1)] {
         let mut journal = Journal::open(QuerySettings { keep: 7 * DAY, ..settings(directory.path()) }, now_ms);
         assert_eq!(journal.figures(now_ms).clients().count(), clients);

@@ -11,7 +11,7 @@ use crate::host::system_time;
 use crate::private_file;
 
 /// After this time without an update, the file can lack a new key. A new key is published for longer before it is used.
-const MAX_AGE: Duration = Duration::from_secs(60 * 24 * 3600);
+const MAX_AGE: Duration = Duration::from_hours(60 * 24);
 const NAME: &str = "root.key";
 
 /// Its path in the directory for keys.

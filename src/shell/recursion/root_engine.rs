@@ -38,7 +38,7 @@ const START_TIME: Duration = Duration::from_secs(5);
 /// How soon after a failed start the next one is tried.
 const RETRY: Duration = Duration::from_secs(5);
 /// A connection that was not used for this time is closed when another one is made.
-const IDLE: Duration = Duration::from_secs(60);
+const IDLE: Duration = Duration::from_mins(1);
 
 /// The engine for full recursion. Starts its child process with the first query, and ends it when it is dropped.
 #[derive(Debug)]

@@ -24,7 +24,7 @@ const PUBLIC: [IpAddr; 5] = [
 /// How long they may take.
 const ANSWER_TIME: Duration = Duration::from_secs(1);
 /// How long it is remembered that they answer, and that they do not.
-const REACHED_TIME: Duration = Duration::from_secs(60);
+const REACHED_TIME: Duration = Duration::from_mins(1);
 const FAILED_TIME: Duration = Duration::from_secs(5);
 
 /// The servers of the root zone, and what is known about them.

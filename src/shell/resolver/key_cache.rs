@@ -20,7 +20,7 @@ const MAX_BYTES: u64 = 8 << 20;
 const MAX_FETCHES: u32 = 64;
 /// The limits on the time for which a link is used. A TTL of 0 must not make concurrent validations wait for each other.
 const MIN_TIME: Duration = Duration::from_secs(1);
-const MAX_TIME: Duration = Duration::from_secs(24 * 3600);
+const MAX_TIME: Duration = Duration::from_hours(24);
 /// How long a bogus link is remembered, and the least time between the queries that forged answers can cause.
 const BOGUS_TIME: Duration = Duration::from_secs(5);
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long a measurement counts for an upstream that is not queried, because others are faster.
-const MEASURED_FOR: Duration = Duration::from_secs(60);
+const MEASURED_FOR: Duration = Duration::from_mins(1);
 
 /// The latency of one upstream.
 #[derive(Clone, Debug, Default)]

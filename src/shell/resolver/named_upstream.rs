@@ -25,7 +25,7 @@ use crate::late_address::is_own;
 use crate::zone::{Name, RecordType};
 
 /// How often the addresses are looked up again, and how often while they fail.
-const REFRESH: Duration = Duration::from_secs(300);
+const REFRESH: Duration = Duration::from_mins(5);
 const RETRY: Duration = Duration::from_secs(2);
 /// How long one source of addresses may take.
 const LOOKUP_TIME: Duration = Duration::from_millis(1500);
@@ -160,11 +160,7 @@ impl NamedTransport {
             return found.map(|socket| socket.ip()).collect();
         }
         let lookups = Vec::from_iter(self.factory.bootstrap.iter().map(|server| Box::pin(self.look_up_at(server))));
-        if lookups.is_empty() {
-            Vec::new()
-        } else {
-            select_ok(lookups).await.map(|(found, _)| found).unwrap_or_default()
-        }
+        if lookups.is_empty() { Vec::new() } else { select_ok(lookups).await.map_or_default(|(found, _)| found) }
     }
 
     async fn look_up_at(&self, server: &UpstreamAddress) -> Result<Vec<IpAddr>, Fault> {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long a quirk is remembered.
-const LIFETIME: Duration = Duration::from_secs(300);
+const LIFETIME: Duration = Duration::from_mins(5);
 /// The timeout before other modes are tried, if the upstream has recently answered in the current one. A slow
 /// answer is more likely then.
 const PROVEN_TIMEOUT: Duration = Duration::from_millis(1200);

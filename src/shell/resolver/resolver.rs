@@ -42,7 +42,7 @@ const BUDGET: Duration = Duration::from_secs(9);
 /// How long a client waits if there is a stale answer (RFC 8767 §5).
 const STALE_AFTER: Duration = Duration::from_millis(1800);
 /// How long an answer is kept after its TTL, in case no upstream answers (RFC 8767).
-const STALE: Duration = Duration::from_secs(24 * 3600);
+const STALE: Duration = Duration::from_hours(24);
 /// How long to use a stale answer before the upstreams are queried again (RFC 8767 §5).
 const STALE_AGAIN: Duration = Duration::from_secs(30);
 

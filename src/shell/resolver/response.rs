@@ -33,7 +33,7 @@ use crate::resolution::{CachedAnswer, SharedAnswer};
 use crate::zone::{Name as ZoneName, RecordType};
 
 /// The longest time for which the absence of a name or of data is remembered (RFC 2308 §5 recommends one to three hours).
-pub(super) const MAX_ABSENCE: Duration = Duration::from_secs(3600);
+pub(super) const MAX_ABSENCE: Duration = Duration::from_hours(1);
 /// How long a failure is remembered, so that repeated queries do not overload the upstreams (RFC 9520 §3.2).
 const FAILURE_TTL: Duration = Duration::from_secs(5);
 /// How long an answer is used with a TTL of 0. Upstreams have caches that count whole seconds too: if they are queried

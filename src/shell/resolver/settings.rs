@@ -26,7 +26,7 @@ const HTTPS_PORT: u16 = 443;
 const ROOT: &str = "root";
 
 /// The longest time for which an answer is used (RFC 8767 §4 recommends to cap TTLs).
-pub(super) const MAX_TTL: Duration = Duration::from_secs(24 * 3600);
+pub(super) const MAX_TTL: Duration = Duration::from_hours(24);
 /// The usual number of UDP sockets for one upstream.
 pub const UPSTREAM_SOCKETS: usize = 200;
 

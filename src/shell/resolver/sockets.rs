@@ -178,7 +178,7 @@ mod tests {
                 let own: Vec<u16> = own.map(|own| SocketAddr::try_from(own).expect("of the Internet").port()).collect();
                 assert_eq!(own, [0], "one socket is idle, without a port");
             }
-            let steps: HashSet<u16> = ports.windows(2).map(|pair| pair[1].wrapping_sub(pair[0])).collect();
+            let steps: HashSet<u16> = ports.array_windows().map(|[a, b]| b.wrapping_sub(*a)).collect();
             assert!(steps.len() > 180, "{ports:?}");
         }
     }

@@ -121,7 +121,7 @@ impl Connection {
             // BIRD does this for a minute after each error, unless its `error wait time` is shorter.
             Ok(0) => Some(SessionEvent::Disconnected(format!(
                 "the router has closed the connection; it may pause after an error, or not know this node's address{}",
-                self.own_address().map(|own| format!(" {own} (the option source sets another)")).unwrap_or_default()
+                self.own_address().map_or_default(|own| format!(" {own} (the option source sets another)"))
             ))),
             Ok(length) => Some(SessionEvent::Received(self.buffer[..length].to_vec())),
             Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => None,

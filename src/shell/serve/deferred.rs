@@ -116,7 +116,7 @@ impl ReplyPath {
     /// Sends the response without waiting for a full send buffer.
     pub(super) fn send(&self, response: &[u8], metrics: &Metrics) {
         let (client, buffers) = (SockAddr::from(self.client), [IoSlice::new(response)]);
-        let control = self.destination.map(packet_info).unwrap_or_default();
+        let control = self.destination.map_or_default(packet_info);
         let message = MsgHdr::new().with_addr(&client).with_buffers(&buffers);
         let message = if control.is_empty() { message } else { message.with_control(&control) };
         if self.socket.sendmsg(&message, libc::MSG_DONTWAIT).is_err() {

@@ -47,7 +47,7 @@ impl FromStr for CollectorAddress {
     type Err = ();
 
     fn from_str(text: &str) -> Result<CollectorAddress, ()> {
-        let text = text.strip_prefix("unix:").unwrap_or(text);
+        let text = text.trim_prefix("unix:");
         if text.starts_with('/') {
             return Ok(CollectorAddress::Socket(text.into()));
         }

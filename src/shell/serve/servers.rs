@@ -141,7 +141,7 @@ impl Servers {
             let bound = self.tls.iter().filter(|bound| bound.protocol == protocol);
             bound.flat_map(|bound| &bound.listeners).map(|(address, _)| *address).collect()
         };
-        [of(TlsProtocol::Dns), of(TlsProtocol::Http), self.quic.as_ref().map(QuicServer::addresses).unwrap_or_default()]
+        [of(TlsProtocol::Dns), of(TlsProtocol::Http), self.quic.as_ref().map_or_default(QuicServer::addresses)]
     }
 
     /// The answers that clients get from these servers.

@@ -29,7 +29,7 @@ use crate::zone::{Change, Name, Prerequisite, Zone, served_serial};
 /// How long the node may take for an edit, besides waiting for members. Clients give up earlier.
 const EDIT_TIME: Duration = Duration::from_secs(30);
 /// The same refusal is logged once in this time.
-const LOG_AGAIN: Duration = Duration::from_secs(60);
+const LOG_AGAIN: Duration = Duration::from_mins(1);
 /// The most refusals that are remembered.
 const MAX_REFUSALS: usize = 1000;
 /// How long an unsigned update may be repeated and still be the same one, in seconds.

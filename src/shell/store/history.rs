@@ -372,7 +372,7 @@ pub(super) fn convert(transaction: &WriteTransaction, converted: &Converted) -> 
     let mut meta = transaction.open_table(META)?;
     let mut totals = Totals { bytes: 0, ..totals(&meta, &log, &index)? };
     for number in numbers {
-        let old = log.get(number)?.map(|row| row.value().to_vec()).unwrap_or_default();
+        let old = log.get(number)?.map_or_default(|row| row.value().to_vec());
         let entry = unpack(number, &old).and_then(|plain| {
             converted.history_entry(&plain).map_err(|error| RowKey::History(number).undecodable(error))
         });

@@ -1,5 +1,6 @@
 //! Two deployments at the same time, and clients that say which serial they have seen.
 
+use std::assert_matches;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Child;
@@ -116,7 +117,7 @@ fn what_two_people_stated_stays_in_sight_until_somebody_decides() {
     for node in [&one, &two] {
         let shown = node.told(&["zone", "show", ORIGIN]);
         let addresses: Vec<&str> = shown.lines().filter(|line| line.starts_with("www ")).collect();
-        assert!(matches!(addresses[..], [only] if only.ends_with(" 192.0.2.2")), "{shown}");
+        assert_matches!(addresses[..], [only] if only.ends_with(" 192.0.2.2"), "{shown}");
         assert_eq!(node.told(&["conflict", "list"]), "no conflicts\n");
     }
 }

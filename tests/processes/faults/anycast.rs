@@ -54,7 +54,7 @@ impl World {
         wait_for("the routers to know the address", || {
             let sessions = self.sessions(0);
             let is_whole = |it: &&Value| it["is_announced"] == true && it["has_bfd"] == true;
-            (sessions.iter().filter(is_whole).count() == count).then_some(()).ok_or(sessions)
+            (sessions.iter().filter(is_whole).count() == count).ok_or(sessions)
         });
     }
 

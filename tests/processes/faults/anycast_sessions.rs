@@ -97,10 +97,7 @@ impl Link {
                 let dig =
                     format!("dig +short +tries=1 +time=1 @{address} www.example.test || true; ip route; ip -6 route");
                 let output = self.lab.shell("router", &dig);
-                output
-                    .starts_with("192.0.2.80")
-                    .then_some(())
-                    .ok_or_else(|| output + &self.node.told(&["service", "list"]))
+                output.starts_with("192.0.2.80").ok_or_else(|| output + &self.node.told(&["service", "list"]))
             });
         }
     }
@@ -117,14 +114,14 @@ impl Link {
     fn await_notice(&self, notice: &str) {
         wait_for(notice, || {
             let status = said(&self.node.ctl(&["status"])).split_whitespace().collect::<Vec<_>>().join(" ");
-            status.contains(notice).then_some(()).ok_or(status)
+            status.contains(notice).ok_or(status)
         });
     }
 
     fn await_healthy(&self) {
         wait_for("a healthy node", || {
             let status = self.node.ctl(&["status", "--check"]);
-            status.status.success().then_some(()).ok_or(said(&status))
+            status.status.success().ok_or(said(&status))
         });
     }
 }
@@ -154,7 +151,7 @@ fn link_local_and_unnumbered_sessions_carry_both_families() {
     link.lab.start_gobgp("router", &[config, &family("ipv4"), &family("ipv6")].concat());
     link.start(&["interface eth as 65000"]);
     let routes = || link.lab.shell("router", "for family in ipv4 ipv6; do gobgp global rib -a $family || true; done");
-    wait_for("the routes", || (routes().matches("fe80::2").count() == 2).then_some(()).ok_or_else(routes));
+    wait_for("the routes", || (routes().matches("fe80::2").count() == 2).ok_or_else(routes));
     link.node.told(&["drain", "--force"]);
     until("their withdrawal", || !routes().contains("fe80::2"));
 }

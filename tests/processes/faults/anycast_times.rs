@@ -52,8 +52,7 @@ impl Fault {
 }
 
 fn measure(server: &str, nodes: &mut [Node], sites: &Sites) {
-    let has_route =
-        |own: bool| wait_for("the route", || sites.leads_to_own_node(SITE).eq(&own).then_some(()).ok_or(own));
+    let has_route = |own: bool| wait_for("the route", || sites.leads_to_own_node(SITE).eq(&own).ok_or(own));
     for (fault, name) in Fault::ALL {
         let mut seen: Vec<Noticed> = Vec::new();
         for _ in 0..ROUNDS {

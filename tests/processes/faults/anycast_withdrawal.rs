@@ -73,7 +73,7 @@ impl World {
     fn await_route(&self, site: usize, is_own: bool) {
         wait_within(2 * DEADLINE, "the route", || {
             let is_there = self.sites.leads_to_own_node(site) == is_own && !self.sites.route(site, ADDRESS).is_empty();
-            is_there.then_some(()).ok_or_else(|| said(&self.nodes[site].ctl(&["service", "list"])))
+            is_there.ok_or_else(|| said(&self.nodes[site].ctl(&["service", "list"])))
         });
     }
 
@@ -389,9 +389,7 @@ fn an_ipv6_route_is_probed_beside_ipv4_gossip_and_stays_anycast_beside_a_new_net
     nodes[1].terminate();
     lab.shell("node2", "ip link add vpn up type bridge; ip addr add 2001:db8:53::1/64 dev vpn nodad");
     nodes[1].start();
-    wait_within(2 * DEADLINE, "the routes", || {
-        is_announced(&nodes[1]).then_some(()).ok_or_else(|| service(&nodes[1]).to_string())
-    });
+    wait_within(2 * DEADLINE, "the routes", || is_announced(&nodes[1]).ok_or_else(|| service(&nodes[1]).to_string()));
     assert!(nodes.iter().all(|node| service(node)["is_virtual_ip"] == false));
 }
 

@@ -26,7 +26,7 @@ const CONNECT_EVERY: Duration = Duration::from_millis(10);
 const EDIT_EVERY: Duration = Duration::from_millis(50);
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// The most time that nodes may take to serve the same after a load. The goals are lower.
-const CATCH_UP: Duration = Duration::from_secs(120);
+const CATCH_UP: Duration = Duration::from_mins(2);
 /// The size of the last node's disk.
 const DISK_MIB: u32 = 64;
 /// After this time a query over TCP counts as unanswered, and an edit as not acknowledged.

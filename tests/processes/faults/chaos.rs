@@ -25,7 +25,7 @@ const FAULTS: usize = 12;
 /// The number of processes that edit with commands at once. Another one saves files.
 const WRITERS: usize = 3;
 /// How long one edit may take with all its retries, and how long the cluster may take to agree in the end.
-const PATIENCE: Duration = Duration::from_secs(180);
+const PATIENCE: Duration = Duration::from_mins(3);
 
 fn number(variable: &str, default: u64) -> u64 {
     std::env::var(variable).map_or(default, |text| text.parse().expect("a number"))
@@ -62,7 +62,7 @@ fn edit_by_command(targets: &[Target], label: &str, rng: &mut StdRng) {
         let target = targets.choose(rng).expect("there are nodes");
         let edit = ["record", "add", ORIGIN, label, "60", "A", "192.0.2.77", "--request-id", label];
         let output = run(PROGRAM, &[&edit, &["--control", text(&target.control)][..]].concat());
-        output.status.success().then_some(()).ok_or_else(|| said(&output))
+        output.status.success().ok_or_else(|| said(&output))
     });
 }
 

@@ -1,6 +1,7 @@
 //! A data directory that becomes read-only while a node runs, as Linux does after a disk error. The node still answers,
 //! refuses edits with a helpful message, and loses nothing that was acknowledged.
 
+use std::assert_matches;
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
@@ -63,7 +64,7 @@ impl Ext4 {
         fs::copy(&self.image, &copy).and_then(|_| fs::rename(&copy, &self.image)).expect("room for a copy");
         // 1: errors were corrected.
         let code = run("e2fsck", &["-fp", &self.image]).status.code();
-        assert!(matches!(code, Some(0 | 1)), "{code:?}");
+        assert_matches!(code, Some(0 | 1), "{code:?}");
         self.mount();
     }
 }

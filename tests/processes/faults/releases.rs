@@ -1,5 +1,6 @@
 //! Data and backups that earlier releases wrote, opened with the present program. See `tests/releases/README.md`.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -206,7 +207,7 @@ fn backups_of_every_release_are_restored() {
         until("the end of the restore", || !marker.exists());
         let (now, before) = (node.told(&["zone", "show", "corp.example."]), release.said("1.show.corp.example."));
         let changed = Vec::from_iter(now.lines().zip(before.lines()).filter(|(now, before)| now != before));
-        assert!(matches!(changed[..], [(now, before)] if now.contains("; serial") && now > before), "{changed:?}");
+        assert_matches!(changed[..], [(now, before)] if now.contains("; serial") && now > before, "{changed:?}");
         assert_eq!(now.lines().count(), before.lines().count());
         until("the files to be written", || node.read_file("corp.example").contains("byrecord"));
         node.told(&["record", "add", "corp.example", "more A 192.0.2.1"]);

@@ -7,6 +7,7 @@
 mod planted;
 mod writes;
 
+use std::assert_matches;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -120,7 +121,7 @@ impl Search<'_> {
                     None if *name == "admin" => {}
                     None => {
                         let status = self.request(scope, (&method, route), &probe, &Value::Null);
-                        assert!(matches!(status, 401 | 403), "{name:?} may {method} {route}: add it to `writes`");
+                        assert_matches!(status, 401 | 403, "{name:?} may {method} {route}: add it to `writes`");
                     }
                 }
             }

@@ -1,5 +1,6 @@
 //! Rules for single devices, and TTLs that end with a schedule.
 
+use std::assert_matches;
 use std::time::UNIX_EPOCH;
 
 use crate::support::cluster::Cluster;
@@ -62,11 +63,11 @@ fn no_ttl_outlasts_the_schedule_or_the_pause_that_allowed_it() {
         ),
     );
     for name in ["all.example", "own.example", "later.example", "alias.example"] {
-        assert!(matches!(Outcome::of(node.dns, name).ttl, Some(400..=600)), "{name}");
+        assert_matches!(Outcome::of(node.dns, name).ttl, Some(400..=600), "{name}");
     }
     command(&node, "pause 5m");
-    assert!(matches!(
+    assert_matches!(
         ["paused.example", "free.example"].map(|name| Outcome::of(node.dns, name).ttl),
         [Some(200..=300), Some(7100..=7200)]
-    ));
+    );
 }

@@ -1,5 +1,7 @@
 //! DNS64 against RFC 6147 and RFC 8880, and beside Unbound.
 
+use std::assert_matches;
+
 use super::import_oracle::start_unbound;
 use crate::support::client::dig;
 use crate::support::harness::*;
@@ -75,7 +77,7 @@ fn each_section_of_the_rfcs_holds() {
         }
     }
     command(&node, "settings set resolver.min-ttl 3600");
-    assert!(matches!(Outcome::of(node.dns, "new.example AAAA").ttl, Some(20..=30)), "5.1.7: the negative TTL is 30");
+    assert_matches!(Outcome::of(node.dns, "new.example AAAA").ttl, Some(20..=30), "5.1.7: the negative TTL is 30");
     assert_eq!(dig(node.dns, &["+rec", "+short", "+cd", "+dnssec", "plain.example", "AAAA"]), "", "5.5");
     assert!(!upstream.has_seen("ipv4only.arpa"));
 }
@@ -93,7 +95,7 @@ fn a_private_prefix_works_with_rebinding_protection_and_exceptions() {
         ),
     );
     command(&node, "zone add own.example\nrecord add own.example v4 86400 A 198.18.0.1");
-    assert!(matches!(Outcome::of(node.dns, "v4.own.example AAAA").ttl, Some(..=3600)), "5.1.7: the negative TTL");
+    assert_matches!(Outcome::of(node.dns, "v4.own.example AAAA").ttl, Some(..=3600), "5.1.7: the negative TTL");
     command(&node, "settings set resolver.dns64-exclude *.old.example 2001:db8::/32");
     assert_outcomes(
         node.dns,

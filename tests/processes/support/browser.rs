@@ -130,9 +130,7 @@ impl Browser {
 
     #[track_caller]
     pub(crate) fn await_text(&self, region: &str, words: &str) {
-        wait_for(&format!("{words:?} in {region}"), || {
-            self.shows(region, words).then_some(()).ok_or_else(|| self.page_text())
-        });
+        wait_for(&format!("{words:?} in {region}"), || self.shows(region, words).ok_or_else(|| self.page_text()));
     }
 
     #[track_caller]

@@ -95,7 +95,7 @@ fn an_alias_has_the_addresses_of_its_target_and_people_see_only_the_alias() {
 
 /// Each name has at most one edit a minute, and caches hold the former address.
 fn until_within_a_minute(what: &str, mut look: impl FnMut() -> bool) {
-    wait_within(Duration::from_secs(180), what, || if look() { Ok(()) } else { Err("not so") });
+    wait_within(Duration::from_mins(3), what, || if look() { Ok(()) } else { Err("not so") });
 }
 
 #[test]

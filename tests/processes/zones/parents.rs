@@ -75,7 +75,7 @@ remote-control:\n control-enable: no\nstub-zone:\n name: \"test\"\n stub-addr: {
 
     /// Changes the DS records of the zone.
     fn set_ds(&self, ds: Option<&str>) {
-        let add = ds.map(|ds| format!("update add {ORIGIN} {DS_TTL} DS {ds}\n")).unwrap_or_default();
+        let add = ds.map_or_default(|ds| format!("update add {ORIGIN} {DS_TTL} DS {ds}\n"));
         let script = self.internet.path("update");
         fs::write(&script, format!("server {PARENT}\nzone test\nupdate delete {ORIGIN} DS\n{add}send\n"))
             .expect("the directory is ours");

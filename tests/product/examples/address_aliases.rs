@@ -32,7 +32,7 @@ fn await_address(nodes: &[Node], expected: &[&str]) {
 
 /// Each name has at most one edit a minute, and caches hold the former address.
 fn until_within_a_minute(what: &str, mut look: impl FnMut() -> bool) {
-    wait_within(Duration::from_secs(180), what, || if look() { Ok(()) } else { Err("not so") });
+    wait_within(Duration::from_mins(3), what, || if look() { Ok(()) } else { Err("not so") });
 }
 
 #[test]

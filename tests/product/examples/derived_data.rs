@@ -69,7 +69,7 @@ fn an_alias_keeps_only_the_addresses_of_its_own_target_beyond_an_hour() {
     node.world.outside().failing_types = ["A", "AAAA"].map(str::to_owned).into();
     let said = node.ctl(&["record", "set", ORIGIN, "moved", "ALIAS", "new.provider.example."]).said();
     assert!(said.contains("its former addresses are served for up to 1h"), "{said}");
-    node.world.run_for(Duration::from_secs(3000));
+    node.world.run_for(Duration::from_mins(50));
     node.kill();
     node.start();
     let both = || ["moved", "same"].map(|it| addresses(&node, CLIENT, it));
@@ -105,7 +105,7 @@ fn an_alias_fails_aaaa_queries_until_a_lookup_of_its_target_has_a_result() {
     fail(&["AAAA"]);
     node.kill();
     node.start();
-    node.world.run_for(Duration::from_secs(120));
+    node.world.run_for(Duration::from_mins(2));
     assert_eq!(ipv6().rcode, "NOERROR");
 }
 
@@ -132,7 +132,7 @@ fn an_alias_without_addresses_in_a_secondary_zone_fails_and_its_reverse_names_ex
     let has_name = || node.lookup("80.2.0.192.in-addr.arpa", "PTR").contains(&"flat.far.test.".to_owned());
     until("the reverse name", has_name);
     node.world.outside().dead.insert(PRIMARY.parse().expect("an address"));
-    wait_within(Duration::from_secs(300), "the expiry", || if has_name() { Err(()) } else { Ok(()) });
+    wait_within(Duration::from_mins(5), "the expiry", || if has_name() { Err(()) } else { Ok(()) });
 }
 
 /// The digest of the example in RFC 8976, appendix A.1.

@@ -81,7 +81,7 @@ fn an_interrupted_takeover_leaves_a_secondary_zone_or_is_completed() {
         restart_after(&cluster, delay);
         wait_within(Duration::from_secs(90), "a primary or the cluster to renew the signatures", || {
             let is_kept = node.run("zone mirror").contains(MOVED) || node.ctl(&["dnssec", "show", MOVED]).is_ok();
-            is_kept.then_some(()).ok_or(delay)
+            is_kept.ok_or(delay)
         });
         assert_eq!(signing(node, MOVED), (1, false));
         is_done

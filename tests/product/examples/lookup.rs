@@ -290,9 +290,7 @@ fn a_node_that_returns_from_a_partition_learns_the_new_address_of_a_device_at_on
     assert!(first.blocks(CLIENT, "games.example", &[address, (MAC, &[0, 0, 0x5e, 0, 0x53, 1])]));
     cluster.scene.world.heal();
     until("the cluster", || cluster.running().all(|node| node.sees_alive(2)));
-    wait_within(Duration::from_secs(5), "the group", || {
-        second.blocks(CLIENT, "games.example", &[address]).then_some(()).ok_or(())
-    });
+    wait_within(Duration::from_secs(5), "the group", || second.blocks(CLIENT, "games.example", &[address]).ok_or(()));
 }
 
 #[test]

@@ -85,7 +85,7 @@ fn a_primary_zone_that_won_over_a_secondary_one_does_not_expire_and_the_remedies
         let cluster = Cluster::start(2);
         serve(&cluster.scene, 7);
         cluster.apart(|side, node| create(node, side == 0));
-        cluster.scene.world.run_for(Duration::from_secs(60));
+        cluster.scene.world.run_for(Duration::from_mins(1));
         assert!(all_answer(&cluster, "NOERROR"));
         assert!(cluster.nodes[0].run("zone mirror").contains("a primary zone with the same name is served"));
         cluster.nodes[0].run_all(&remedy);
@@ -299,7 +299,7 @@ fn zones_that_skipped_their_primary_do_not_wait_for_the_retry_time() {
     scene.world.run_for(Duration::from_secs(45));
     serve_all(2);
     scene.world.outside().silent.clear();
-    scene.world.run_for(Duration::from_secs(60));
+    scene.world.run_for(Duration::from_mins(1));
     assert_eq!(count(2), 20);
 }
 

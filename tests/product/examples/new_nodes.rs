@@ -59,7 +59,7 @@ fn a_new_node_shows_old_changes_with_the_time_at_which_they_were_made() {
             .find(|line| line.contains("dns.rotate"))
             .and_then(|line| Some(line.split_whitespace().nth(1)?.to_owned()))
     };
-    cluster.scene.world.run_for(Duration::from_secs(120));
+    cluster.scene.world.run_for(Duration::from_mins(2));
     let late = cluster.add_node();
     assert!(time(&late).is_some() && time(&late) == time(&cluster.nodes[0]));
 }
@@ -116,7 +116,7 @@ fn a_renewed_lease_ends_at_its_time_although_its_node_is_down() {
         world.run_for(Duration::from_secs(5));
     }
     reader.kill();
-    world.run_for(Duration::from_secs(180));
+    world.run_for(Duration::from_mins(3));
     assert!(is_named());
     wait_within(Duration::from_secs(15), "the end of the name", || if is_named() { Err(()) } else { Ok(()) });
 }

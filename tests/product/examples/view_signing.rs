@@ -70,9 +70,7 @@ fn the_ds_record_is_looked_up_in_the_view() {
     assert!(node.ctl(&["dnssec", "unsign", LAB]).said().contains("stays signed"));
     node.run(&format!("dnssec unsign {LAB} --now --yes"));
     let has_notice = |status: String| status.contains("the parent zone has a DS record");
-    wait_within(Duration::from_secs(90), "the notice", || {
-        has_notice(node.status().to_string()).then_some(()).ok_or(())
-    });
+    wait_within(Duration::from_secs(90), "the notice", || has_notice(node.status().to_string()).ok_or(()));
     assert!(!node.http_as("", "GET", "/v1/status", "").body.contains(LAB));
 }
 
@@ -82,7 +80,7 @@ fn status_warns_while_the_parent_has_only_the_ds_record_of_another_key() {
     let node = &cluster.nodes[0];
     node.run_all(&format!("dnssec sign {LAB}\nrecord add {ORIGIN} lab NS ns1 --view inside"));
     cluster.nodes.iter().for_each(Node::kill);
-    cluster.scene.world.jump(Duration::from_secs(2 * 86_400));
+    cluster.scene.world.jump(Duration::from_hours(2 * 24));
     cluster.nodes.iter().for_each(Node::start);
     until("the first key", || node.get("/v1/signed")[0]["step"]["kind"] == "add_ds");
     let (right, wrong) = (word(&node.get("/v1/signed")[0]["ds"][0]), format!("1 13 2 {}", "AB".repeat(32)));
@@ -119,7 +117,7 @@ fn status_warns_while_one_view_of_the_parent_has_only_the_ds_record_of_another_k
         "view add inside 10.77.1.0/24\nzone add {LAB}\nrecord add {ORIGIN} lab NS ns1\ndnssec sign {LAB}"
     ));
     node.kill();
-    cluster.scene.world.jump(Duration::from_secs(2 * 86_400));
+    cluster.scene.world.jump(Duration::from_hours(2 * 24));
     node.start();
     until("the first key", || node.get("/v1/signed")[0]["step"]["kind"] == "add_ds");
     let (right, wrong) = (word(&node.get("/v1/signed")[0]["ds"][0]), format!("1 13 2 {}", "AB".repeat(32)));
@@ -139,7 +137,7 @@ fn a_ds_record_in_a_view_of_the_parent_does_not_complete_the_signing_of_a_base_z
         "view add inside 10.77.1.0/24\nzone add {LAB}\nrecord add {ORIGIN} lab NS ns1\ndnssec sign {LAB}"
     ));
     node.kill();
-    cluster.scene.world.jump(Duration::from_secs(2 * 86_400));
+    cluster.scene.world.jump(Duration::from_hours(2 * 24));
     node.start();
     until("the first key", || node.get("/v1/signed")[0]["step"]["kind"] == "add_ds");
     let ds = word(&node.get("/v1/signed")[0]["ds"][0]);

@@ -79,7 +79,7 @@ impl Run {
                     true => node.exchange(INSIDER, &[update.signed(sender, &secret, self.world.unix_time().as_secs())]),
                     false => node.exchange(sender, &[update]),
                 };
-                let said = responses.first().map(|response| response.answer().rcode).unwrap_or_default();
+                let said = responses.first().map_or_default(|response| response.answer().rcode);
                 let verdict = match said.as_str() {
                     "NOERROR" => Verdict::Done,
                     "" => Verdict::Unknown,

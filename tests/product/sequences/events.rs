@@ -13,7 +13,7 @@ use crate::disk::Disk;
 use crate::world::{Node, PRIMARY};
 
 const POLL_TIME: Duration = Duration::from_millis(1100);
-const DAY: Duration = Duration::from_secs(86_400);
+const DAY: Duration = Duration::from_hours(24);
 
 impl Run {
     pub(super) fn happen(&mut self, event: &[&str]) {

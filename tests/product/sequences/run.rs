@@ -15,7 +15,7 @@ use crate::disk::Disk;
 use crate::world::{Node, UPSTREAM, World};
 
 /// How long nodes that can reach each other may take to agree, also after a partition.
-pub(super) const SYNC_TIME: Duration = Duration::from_secs(60);
+pub(super) const SYNC_TIME: Duration = Duration::from_mins(1);
 
 /// A broken law.
 #[derive(Clone, Debug)]

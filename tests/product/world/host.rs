@@ -28,7 +28,7 @@ use super::outside::Outside;
 use super::workers::{self, Workers};
 
 /// The wall clock at the beginning, in 2036. It is ahead of the real one, so no file seems to be changing still.
-const EPOCH: Duration = Duration::from_secs(2_100_000_000);
+const EPOCH: Duration = Duration::from_mins(35000000);
 /// The address from which the HTTP interface is used.
 pub(super) const HTTP_CLIENT: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 77, 8, 8));
 

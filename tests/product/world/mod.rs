@@ -35,7 +35,7 @@ use self::transport::Transport;
 const SHORT_TURN: Duration = Duration::from_millis(1);
 const LONG_TURN: Duration = Duration::from_millis(50);
 /// The simulated time after which a request or a wait has failed.
-const DEADLINE: Duration = Duration::from_secs(300);
+const DEADLINE: Duration = Duration::from_mins(5);
 
 thread_local! {
     /// The world of this thread's test, which advances while a command waits.

@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use crate::servers::grapevine_path;
 
 /// How long a cluster may take to be complete. Serf tries failed members every 30 s.
-const RECOVERY: Duration = Duration::from_secs(180);
+const RECOVERY: Duration = Duration::from_mins(3);
 
 /// A program that is measured.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -1,5 +1,7 @@
 //! Cookies, TCP keepalive, limited clients, and the style of answers (RFC 7828, 7873, 8482).
 
+use std::assert_matches;
+
 use super::fixture::*;
 use crate::answer::{Context, CookieSecrets, Cookies, Limited, Outcome, Server, Transport, answer};
 
@@ -110,9 +112,9 @@ fn an_update_of_a_limited_client_is_executed_or_dropped() {
         let context = Context { cookies, limited: Some(limited), takes_messages: true, ..context };
         answer(&zones([example()]), &Ask { flags: UPDATE, ..ask }.bytes(), &context, &mut Vec::new())
     };
-    assert!(matches!(outcome(question(), Limited::Drop), Outcome::Drop(_)));
-    assert!(matches!(outcome(question(), Limited::Slip), Outcome::Message));
-    assert!(matches!(outcome(question().option(COOKIE, &good_cookie()), Limited::Drop), Outcome::Message));
+    assert_matches!(outcome(question(), Limited::Drop), Outcome::Drop(_));
+    assert_matches!(outcome(question(), Limited::Slip), Outcome::Message);
+    assert_matches!(outcome(question().option(COOKIE, &good_cookie()), Limited::Drop), Outcome::Message);
 }
 
 #[test]

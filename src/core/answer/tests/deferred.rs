@@ -1,5 +1,7 @@
 //! Names outside the node's zones, for clients that may use the resolver.
 
+use std::assert_matches;
+
 use super::fixture::*;
 use crate::answer::{Context, Deferred, Outcome, Resolves, Server, Transport, answer};
 
@@ -70,7 +72,7 @@ fn the_ds_of_a_zone_without_its_parent_is_left_to_the_resolver() {
         (Resolves::Everything, &recursive("child.example.", "DS")),
     ] {
         let (outcome, reply) = outcome(resolves, ask);
-        assert!(matches!(outcome, Outcome::Respond));
+        assert_matches!(outcome, Outcome::Respond);
         assert_eq!((reply.status().as_str(), &reply.authority()[..]), ("NOERROR aa", &[own.to_owned()][..]));
     }
 }

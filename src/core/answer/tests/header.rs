@@ -1,5 +1,7 @@
 //! Headers, malformed queries, opcodes and classes (RFC 1035 §4.1, RFC 8906).
 
+use std::assert_matches;
+
 use super::fixture::*;
 use crate::answer::{Context, Outcome, Transport, answer};
 
@@ -131,7 +133,7 @@ fn a_signed_query_is_told_that_its_key_is_unknown() {
     assert!(reply.bytes.ends_with(&expected([0; 6])), "{:02x?}", reply.bytes);
     let (server, mut response) = (server(), Vec::new());
     let context = Context { now_s: 0x0102_0304_0506, ..Context::new(&server, Transport::Udp, CLIENT) };
-    assert!(matches!(answer(&zones([example()]), &query, &context, &mut response), Outcome::Respond));
+    assert_matches!(answer(&zones([example()]), &query, &context, &mut response), Outcome::Respond);
     assert!(response.ends_with(&expected([1, 2, 3, 4, 5, 6])), "clients do not blame the clocks: {response:02x?}");
 }
 

@@ -1,5 +1,6 @@
 //! Policy zones.
 
+use std::assert_matches;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -74,7 +75,7 @@ fn the_first_zone_that_has_a_name_or_a_wildcard_above_it_decides() {
     ] {
         assert_eq!(udp(name, "A").0, expected, "{name}");
     }
-    assert!(matches!(ask("tcp.test.", "A", Transport::Tcp).0, Outcome::Deferred(_)));
+    assert_matches!(ask("tcp.test.", "A", Transport::Tcp).0, Outcome::Deferred(_));
 }
 
 #[test]
@@ -163,7 +164,7 @@ fn canary_domains_do_not_exist_where_names_are_blocked() {
 fn a_blocked_name_can_have_no_data_or_an_address_instead() {
     let reply = |blocked, rtype| {
         let (outcome, reply) = ask_with(blocked, "gone.test.", rtype, Transport::Udp);
-        assert!(matches!(outcome, Outcome::Blocked(zone) if zone.to_string() == "rpz."));
+        assert_matches!(outcome, Outcome::Blocked(zone) if zone.to_string() == "rpz.");
         (reply.status(), reply.answers().join(" "), reply.authority().len())
     };
     let nothing = |status: &str| (status.to_owned(), String::new(), 1);
@@ -187,11 +188,11 @@ fn an_exception_in_one_list_counts_for_all() {
     let server = server();
     let context = Context { may_resolve: true, ..Context::new(&server, Transport::Udp, CLIENT) };
     let ask = |name: &str| answer(&zones, &Ask { flags: RD, ..Ask::new(name, "A") }.bytes(), &context, &mut Vec::new());
-    assert!(matches!(ask("ads.test."), Outcome::Deferred(_)));
-    assert!(matches!(ask("news.test."), Outcome::Blocked(_)));
-    assert!(matches!(ask("bad.test."), Outcome::Blocked(_)), "the rule is important");
-    assert!(matches!(ask("ad12.example.org."), Outcome::Blocked(zone) if zone.to_string() == "a.list."));
-    assert!(matches!(ask("ad7.example.org."), Outcome::Deferred(_)));
+    assert_matches!(ask("ads.test."), Outcome::Deferred(_));
+    assert_matches!(ask("news.test."), Outcome::Blocked(_));
+    assert_matches!(ask("bad.test."), Outcome::Blocked(_), "the rule is important");
+    assert_matches!(ask("ad12.example.org."), Outcome::Blocked(zone) if zone.to_string() == "a.list.");
+    assert_matches!(ask("ad7.example.org."), Outcome::Deferred(_));
 }
 
 #[test]
@@ -352,7 +353,7 @@ fn a_device_has_its_group_also_behind_a_forwarder() {
         Context { may_resolve: true, devices: Some(&OneDevice), ..Context::new(&server, Transport::Udp, client) };
     let query = Ask { flags: RD, ..Ask::new("guests.test.", "A") }.bytes();
     let outcome = |may_wait| answer(&zones, &query, &Context { may_wait, ..context }, &mut Vec::new());
-    assert!(matches!((outcome(true), outcome(false)), (Outcome::Unidentified, Outcome::Blocked(_))));
+    assert_matches!((outcome(true), outcome(false)), (Outcome::Unidentified, Outcome::Blocked(_)));
     let (_, response) = ask("kids.test.", "198.51.100.1", Some((8, &subnet)));
     let tailored = [0, 8, 0, 8, 0, 1, 32, 32, 192, 0, 2, 17];
     assert!(response.windows(12).any(|bytes| bytes == tailored), "the forwarder must not give it to others");

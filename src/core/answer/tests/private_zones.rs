@@ -1,5 +1,6 @@
 //! The zones that say what is blocked answer only clients that may transfer them.
 
+use std::assert_matches;
 use std::net::IpAddr;
 
 use super::fixture::{Ask, CLIENT, Reply, content, server, zones};
@@ -66,7 +67,7 @@ fn the_zone_of_a_group_is_private_and_does_not_hide_the_public_domain() {
         }
         assert_eq!(ask().allowed().of(&zones).status(), "NOERROR aa", "{name}");
         let outcome = Ask { flags: 0x100, may_resolve: true, ..ask() }.outcome(&zones, &mut Vec::new());
-        assert!(matches!(&outcome, Outcome::Deferred(it) if *it.name == *ask().name), "{name}: {outcome:?}");
+        assert_matches!(&outcome, Outcome::Deferred(it) if *it.name == *ask().name, "{name}: {outcome:?}");
     }
 }
 
@@ -99,7 +100,7 @@ fn a_rule_about_one_zone_is_enough_for_its_secondary() {
         let ask = Ask::new(name, "SOA").tcp();
         let context = Context { transfer_acl: Some(&OneRule), ..Context::new(&server, ask.transport, CLIENT) };
         let mut response = Vec::new();
-        assert!(matches!(answer(&zones, &ask.bytes(), &context, &mut response), Outcome::Respond));
+        assert_matches!(answer(&zones, &ask.bytes(), &context, &mut response), Outcome::Respond);
         Reply::read(response).status()
     };
     assert_eq!((status("paid.list.").as_str(), status("rpz.").as_str()), ("NOERROR aa", "REFUSED"));

@@ -1,5 +1,7 @@
 //! Tests of the session against scripted routers.
 
+use std::assert_matches;
+
 use super::*;
 
 const ROUTER: Open = Open {
@@ -17,7 +19,7 @@ const SETTINGS: SessionSettings =
 fn connected() -> Session {
     let mut session = Session::new(SETTINGS, 0);
     assert_eq!(session.handle(SessionEvent::Tick, 0), [SessionEffect::Connect]);
-    assert!(matches!(session.handle(SessionEvent::Connected, 1)[..], [SessionEffect::Send(_)]));
+    assert_matches!(session.handle(SessionEvent::Connected, 1)[..], [SessionEffect::Send(_)]);
     session
 }
 
@@ -50,7 +52,7 @@ fn a_router_is_told_what_changes_and_all_of_it_if_it_asks() {
     assert_eq!(session.handle(SessionEvent::Received(refresh.to_vec()), 6).len(), 1);
     let gone = session.handle(routes("2001:db8::/48", false), 7);
     assert_eq!(gone, [SessionEffect::Send(update::withdraw("192.0.2.53/32".parse().expect("a prefix")))]);
-    assert!(matches!(&session.left_out()[..], [(_, reason)] if reason.contains("no IPv6 routes")));
+    assert_matches!(&session.left_out()[..], [(_, reason)] if reason.contains("no IPv6 routes"));
 }
 
 #[test]
@@ -65,7 +67,7 @@ fn a_router_is_found_within_seconds_after_an_outage_of_any_length() {
                 }
             }
         }
-        assert!(attempts.len() > 100 && attempts.windows(2).all(|pair| pair[1] - pair[0] <= 4500), "{attempts:?}");
+        assert!(attempts.len() > 100 && attempts.array_windows().all(|[a, b]| b - a <= 4500), "{attempts:?}");
     }
 }
 

@@ -1,5 +1,7 @@
 //! Tests of the checks.
 
+use std::assert_matches;
+
 use crate::master::{Level, ZoneFile};
 
 /// The findings in a zone with these lines after its SOA and NS records: level, line and message.
@@ -157,7 +159,7 @@ fn a_file_without_soa_or_without_ns_is_refused() {
 fn an_rrset_that_exceeds_a_message_is_a_fault() {
     let pool = |count| String::from_iter((0..count).map(|host| format!("pool A 10.9.{}.{}\n", host / 256, host % 256)));
     assert_eq!(levels(&pool(4000)), []);
-    assert!(matches!(levels(&pool(5000))[..], [(Level::Fault, _)]));
+    assert_matches!(levels(&pool(5000))[..], [(Level::Fault, _)]);
 }
 
 #[test]

@@ -68,7 +68,7 @@ fn angle(reader: &mut RdataReader<'_, '_>, most: i64, positive: u8, negative: u8
 
 /// Reads metres with up to two decimals and an optional `m`, in centimetres.
 fn centimetres(text: &[u8]) -> Option<i64> {
-    fixed_point(text.strip_suffix(b"m").unwrap_or(text), 2)
+    fixed_point(text.trim_suffix(b"m"), 2)
 }
 
 /// A decimal number with at most `decimals` digits after the point, times ten to that power.

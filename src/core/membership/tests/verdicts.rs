@@ -114,7 +114,7 @@ fn the_log_has_the_history_of_a_member_with_its_witnesses() {
 
 #[test]
 fn all_nodes_drop_a_failed_member_on_the_same_day() {
-    const DAY: Duration = Duration::from_secs(86_400);
+    const DAY: Duration = Duration::from_hours(24);
     let mut net = Net::started(7, 2);
     net.run_until("both", 10 * SECOND, Net::agreed);
     let mut entries = export(net.at(1));

@@ -22,7 +22,7 @@ impl Edits {
             Ok(declared) => declared,
             Err(error) => return self.done(state, ticket, Err(error)),
         };
-        let stated = declare.wait.map(|_| state.stated_by(declare)).unwrap_or_default();
+        let stated = declare.wait.map_or_default(|_| state.stated_by(declare));
         let detail = Some(detail(declared.changes, declared.displaced));
         self.expect(ticket, Expected { wait: declare.wait, detail, stated, ..Expected::default() });
         let staged = declared.batch.map(|batch| state.replica.stage_declared(batch));

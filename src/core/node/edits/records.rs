@@ -60,7 +60,7 @@ impl Edits {
             }
             return Ok(());
         }
-        let stated = wait.map(|_| state.stated_by_edit(&edit.zone, &terms, &edit.changes)).unwrap_or_default();
+        let stated = wait.map_or_default(|_| state.stated_by_edit(&edit.zone, &terms, &edit.changes));
         self.expect(ticket, Expected { wait, stated, ..Expected::default() });
         sorted.add_edit(ticket, edit, QueuedMode::of(prerequisites, terms));
         Ok(())
@@ -177,7 +177,7 @@ impl NodeState {
             CommandError::Outdated { zone, .. } if first_serial.is_some() => CommandError::NoSuchZone(zone),
             other => other,
         })?;
-        let changes = batch.as_ref().map(|batch| self.changes(batch)).unwrap_or_default();
+        let changes = batch.as_ref().map_or_default(|batch| self.changes(batch));
         Ok((batch.is_some(), Detail { first_serial, changes, ..Detail::default() }))
     }
 

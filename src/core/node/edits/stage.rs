@@ -80,7 +80,7 @@ impl Edits {
         let mut entries = state.entry_draft(&zones, &by.source);
         let restored = restorations.iter().try_for_each(|it| entries.apply(it));
         // Only a row of a later release cannot be changed. Its kept edits stay a conflict.
-        catalog.extend(restored.and_then(|()| entries.finish()).map(|(edits, _)| edits).unwrap_or_default());
+        catalog.extend(restored.and_then(|()| entries.finish()).map_or_default(|(edits, _)| edits));
         let drafted = state.replica.draft_creation(&mut catalog, &contents, &declared);
         // A group of files has one entry in the history, which the note of the first one would not describe.
         if by.source.origin == EditOrigin::Api {

@@ -212,7 +212,7 @@ impl Draft<'_> {
             }
         }
         let policy_edits = policies.finish(&mut entries)?;
-        let policy_note = policy_edits.get(&policy_zone()).map(|edit| edit.note.clone()).unwrap_or_default();
+        let policy_note = policy_edits.get(&policy_zone()).map_or_default(|edit| edit.note.clone());
         for (zone, edit) in policy_edits {
             self.edit_policy(&zone, edit).map_err(|reason| in_part(parts, &zone, reason))?;
         }

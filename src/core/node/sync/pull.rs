@@ -263,7 +263,7 @@ impl Synchronisation {
     fn pull(&mut self, state: &mut NodeState, peer: SocketAddr, session: Session, wants: Vec<IncarnationId>) {
         let have = |incarnation: &IncarnationId| {
             let zone = state.replica.get(*incarnation);
-            (*incarnation, zone.map(|zone| zone.state().version().clone()).unwrap_or_default())
+            (*incarnation, zone.map_or_default(|zone| zone.state().version().clone()))
         };
         let request = Request::Pull(wants.iter().map(have).collect());
         self.go_on(state, peer, session, SessionStep::Pull(wants), request);

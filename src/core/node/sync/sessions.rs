@@ -120,7 +120,7 @@ impl Sessions {
     /// Keeps at most this many waiting peers, and returns the others.
     pub(super) fn shorten_queue(&mut self, most: usize) -> BTreeSet<SocketAddr> {
         let first_skipped = self.waiting.iter().nth(most).copied();
-        first_skipped.map(|first| self.waiting.split_off(&first)).unwrap_or_default()
+        first_skipped.map_or_default(|first| self.waiting.split_off(&first))
     }
 
     /// The next waiting peer that has no session. It waits until [`Sessions::admit`] has room for it.

@@ -12,7 +12,7 @@ use crate::replica::{Digest, IncarnationId, Replica, StateChunks, StateDecoder, 
 const MAX_TRANSFERS: usize = 16;
 
 /// How long a state is kept after the last request for it. Once the zone has changed, it takes memory of its own.
-const KEEP_UNUSED: Duration = Duration::from_secs(120);
+const KEEP_UNUSED: Duration = Duration::from_mins(2);
 
 /// The number of recent serials whose versions are sent along with a zone.
 pub(super) const POINTS_WITH_ZONE: usize = 256;

@@ -1,5 +1,6 @@
 //! Everything that is decided for all nodes, changed on several nodes at once.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 
 use rand::rngs::StdRng;
@@ -314,5 +315,5 @@ fn changes_that_arrive_together_are_based_on_each_other() {
         Some(vec![ChangeOutcome::Done("group kids removed\n".to_owned())])
     );
     let refused = world.decide(0, &BlockingChange::RemoveGroup("kids".to_owned()).into());
-    assert!(matches!(refused, Err(CommandError::Decision(_))), "{refused:?}");
+    assert_matches!(refused, Err(CommandError::Decision(_)), "{refused:?}");
 }

@@ -1,5 +1,6 @@
 //! Refreshes of a packed blocklist: as edits, as new incarnations, and concurrently with each other or with a deletion.
 
+use std::assert_matches;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -95,7 +96,7 @@ fn a_small_refresh_is_an_edit_and_a_large_one_leaves_nothing_of_the_old_version(
         assert!(stored.zones.iter().all(|zone| zone.incarnation != first[0]));
     }
     let refused = world.run(0, refresh(NAMES..2 * NAMES));
-    assert!(matches!(refused, Err(CommandError::Shrinks { lost, .. }) if lost == NAMES - 300), "{refused:?}");
+    assert_matches!(refused, Err(CommandError::Shrinks { lost, .. }) if lost == NAMES - 300, "{refused:?}");
     assert!(world.run(0, edit("own")).expect("the list is no whole zone").changed);
 }
 

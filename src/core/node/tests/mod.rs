@@ -14,6 +14,7 @@ mod upgrades;
 mod whole;
 pub(in crate::node) mod world;
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -102,7 +103,7 @@ fn a_request_with_absurd_counts_does_no_harm() {
     }
     let incarnation = the_zone(&node);
     have.advance(Dot { actor: incarnation.genesis_actor(), seq: u64::MAX });
-    assert!(matches!(ask(&mut node, &Request::Pull(vec![(incarnation, have)])), Response::Gone));
+    assert_matches!(ask(&mut node, &Request::Pull(vec![(incarnation, have)])), Response::Gone);
 }
 
 #[test]
@@ -117,7 +118,7 @@ fn an_edit_too_large_for_one_message_is_sent_as_state() {
     });
     let done = handle(&mut node, Event::Command { ticket: Ticket(1), command });
     assert!(done.iter().any(|effect| matches!(effect, Effect::Done { result: Ok(_), .. })));
-    assert!(matches!(pull(&mut node, incarnation, have)[..], [Pulled::Log(..), Pulled::State { .. }]));
+    assert_matches!(pull(&mut node, incarnation, have)[..], [Pulled::Log(..), Pulled::State { .. }]);
 }
 
 #[test]

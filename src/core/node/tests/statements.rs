@@ -1,6 +1,7 @@
 //! Two clients that state the same RRset through two nodes: whenever one of them does not get what it stated, at least one is
 //! told. If the edits are merged, both are.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 
 use rand::rngs::SmallRng;
@@ -100,5 +101,5 @@ fn other_records_beside_an_alias_are_told_too() {
     world.run_until(|world| [one, other].iter().all(|ticket| world.done.contains_key(ticket)));
     let applied = world.done.remove(&one).expect("an answer").expect("a legal edit");
     let rivals = &applied.detail.as_deref().expect("a client waited").rivals;
-    assert!(matches!(&rivals[..], [rival] if rival.other.rtype == RecordType::CNAME), "{rivals:?}");
+    assert_matches!(&rivals[..], [rival] if rival.other.rtype == RecordType::CNAME, "{rivals:?}");
 }

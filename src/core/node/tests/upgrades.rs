@@ -1,5 +1,6 @@
 //! The cluster level, and the conversion of aliases from their legacy form.
 
+use std::assert_matches;
 use std::net::SocketAddr;
 
 use super::kept::Kept;
@@ -85,12 +86,12 @@ fn the_removal_of_an_address_reaches_the_other_nodes_that_wait_for_it() {
 fn a_request_in_the_form_of_earlier_releases_gets_nothing_without_such_a_member() {
     let mut node = started(false);
     let request = Request::State { incarnation: the_zone(&node) };
-    assert!(matches!(ask(&mut node, &request), Response::Pulled(_)));
+    assert_matches!(ask(&mut node, &request), Response::Pulled(_));
     for first in [wire::PROTOCOL, LOWEST_LEVEL] {
         let payload = crate::codec::encode(&(first, &request));
         let effects = handle(&mut node, Event::Request { inbound: InboundId(2), payload });
         let gone = wire::encode(&Response::Gone);
-        assert!(matches!(&effects[..], [Effect::Respond { payload, .. }] if *payload == gone), "{effects:?}");
+        assert_matches!(&effects[..], [Effect::Respond { payload, .. }] if *payload == gone, "{effects:?}");
     }
 }
 

@@ -1,5 +1,7 @@
 //! Whole zones: signed elsewhere, sent to any node, and served everywhere with their own serial.
 
+use std::assert_matches;
+
 use super::world::{World, ZONE, a, content, direct, name};
 use crate::node::{Applied, Command, CommandError, Edit, Event, Severity, Ticket};
 use crate::replica::{Cause, EditOrigin, EditSource, WholeSource, Write};
@@ -102,10 +104,10 @@ fn a_signed_version_takes_the_place_of_the_zone_on_every_node_with_its_own_seria
 fn a_mirrored_zone_has_the_versions_of_its_primary_until_it_is_edited_here() {
     let mut world = World::new(3);
     let served = |world: &World, serial: u32| (0..3).all(|at| world.serial(at) == Some(serial));
-    assert!(matches!(world.command(0, mirrored(2025, 1)), Err(CommandError::ZoneExists(_))), "it is edited here");
+    assert_matches!(world.command(0, mirrored(2025, 1)), Err(CommandError::ZoneExists(_)), "it is edited here");
     world.command(0, replace(signed(2025, 5, 1))).expect("it is accepted");
     world.agree_on(&signed(2025, 5, 1));
-    assert!(matches!(world.command(0, mirrored(2026, 1)), Err(CommandError::ZoneExists(_))), "it follows no primary");
+    assert_matches!(world.command(0, mirrored(2026, 1)), Err(CommandError::ZoneExists(_)), "it follows no primary");
     let source = EditSource::new(EditOrigin::Api);
     world.command(0, Command::Delete { zone: name(ZONE), source: source.clone() }).expect("it exists");
     for (at, serial) in [(0, 2026), (1, 2027), (2, 2030)] {
@@ -113,9 +115,9 @@ fn a_mirrored_zone_has_the_versions_of_its_primary_until_it_is_edited_here() {
         world.run_until(|world| world.is_equal() && served(world, serial));
     }
     assert!(!world.command(0, mirrored(2030, 2030_u32 as u8)).expect("it is served already").changed);
-    assert!(matches!(world.command(0, mirrored(2029, 1)), Err(CommandError::OldSerial { .. })));
+    assert_matches!(world.command(0, mirrored(2029, 1)), Err(CommandError::OldSerial { .. }));
     let edit = [Change::AddDefault(a("new.corp.example.", 7))];
-    assert!(matches!(world.edit(1, &edit), Err(CommandError::Whole(_))));
+    assert_matches!(world.edit(1, &edit), Err(CommandError::Whole(_)));
     world.command(1, crate::node::Part::Unmirror(name(ZONE)).into_command(source)).expect("it is mirrored");
     world.edit(1, &edit).expect("it is an ordinary zone now");
     world.run_until(|world| world.is_equal() && served(world, 2031));
@@ -229,7 +231,7 @@ fn single_records_of_a_signed_zone_cannot_be_edited_until_it_is_adopted() {
 
     let adopted = world.command(1, adopt()).expect("its signatures are removed");
     let removed = adopted.detail.expect("it says what was removed").changes.clone();
-    assert!(matches!(&removed[..], [Change::Remove(key)] if key.rtype == RecordType::RRSIG));
+    assert_matches!(&removed[..], [Change::Remove(key)] if key.rtype == RecordType::RRSIG);
     assert_eq!(adopted.serial, 21);
     assert!(!world.command(1, adopt()).expect("there is nothing to do").changed);
     world.run_until(World::is_equal);
@@ -264,7 +266,7 @@ fn a_signature_over_the_soa_does_not_come_by_an_edit() {
     let signature =
         signed(20, 5, 1).apex().get(RecordType::RRSIG).and_then(|rrset| rrset.rdatas().next().map(Rdata::new));
     let key = RecordKey { owner: name(ZONE), rtype: RecordType::RRSIG, rdata: signature.expect("it is signed") };
-    assert!(matches!(world.edit(0, &[Change::AddDefault(key)]), Err(CommandError::Invalid(_))));
+    assert_matches!(world.edit(0, &[Change::AddDefault(key)]), Err(CommandError::Invalid(_)));
 }
 
 #[test]
@@ -274,7 +276,7 @@ fn data_that_a_secondary_refuses_comes_by_no_edit() {
         [Change::AddDefault(RecordKey { owner: name(ZONE), rtype: RecordType::SSHFP, rdata: Rdata::new(rdata) })]
     };
     let refused = world.edit(0, &add(&[4, 2, 0]));
-    assert!(matches!(refused, Err(CommandError::Invalid(why)) if why.contains("secondaries")));
+    assert_matches!(refused, Err(CommandError::Invalid(why)) if why.contains("secondaries"));
     world.edit(0, &add(&[&[4, 2][..], &[7; 32]].concat())).expect("a digest of the right length");
 }
 

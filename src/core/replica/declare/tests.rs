@@ -1,5 +1,7 @@
 //! The rules of declarations, one test each.
 
+use std::assert_matches;
+
 use super::*;
 use crate::replica::{EditMode, EditOrigin, EditRequest, signing_plans};
 use crate::zone::{Soa, ZoneContent};
@@ -215,7 +217,7 @@ fn ttls_and_the_soa_become_what_is_declared() {
     site.by_hand(&[Change::Soa(Soa { refresh: 77, ..site.state.soa() })]);
     let (made, changes) = site.declare_zone(&zone(10, &[A1, TXT]), false);
     assert!(made);
-    assert!(matches!(&changes[..], [Change::Soa(_), Change::Ttl { ttl: 60, .. }]), "{changes:?}");
+    assert_matches!(&changes[..], [Change::Soa(_), Change::Ttl { ttl: 60, .. }], "{changes:?}");
     site.assert_says(&[A1, TXT]);
     assert_eq!(site.state.soa().refresh, 1);
 }

@@ -122,7 +122,7 @@ impl Kind for DeletedZone {
 
     /// Only rows that need work have one, so the nodes find those without a scan.
     fn alias(&self) -> Option<String> {
-        let differ = self.deletions.windows(2).any(|pair| pair[0].version != pair[1].version);
+        let differ = self.deletions.array_windows().any(|[a, b]| a.version != b.version);
         (differ || !self.missed.is_empty()).then(|| self.key())
     }
 

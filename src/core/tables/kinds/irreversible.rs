@@ -24,6 +24,6 @@ impl Kind for Irreversible {
     }
 
     fn describe(_: Option<&Self>, after: Option<&Self>) -> String {
-        after.map(|command| command.what.clone()).unwrap_or_default()
+        after.map_or_default(|command| command.what.clone())
     }
 }

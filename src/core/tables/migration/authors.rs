@@ -23,7 +23,7 @@ pub(super) fn text_of(Author { at_ms, node, who }: &Author) -> String {
 }
 
 fn notes(record: &RecordKey, context: Context<'_>) -> Vec<RecordKey> {
-    context.catalog.zip(place(record)).map(|(catalog, owner)| txt_records(catalog, &owner)).unwrap_or_default()
+    context.catalog.zip(place(record)).map_or_default(|(catalog, owner)| txt_records(catalog, &owner))
 }
 
 fn txt_records(catalog: &Zone, owner: &Name) -> Vec<RecordKey> {

@@ -1,5 +1,7 @@
 //! Single facts about merging, undo, secrets, later releases and cost.
 
+use std::assert_matches;
+
 use super::super::cell::{Cell, Register};
 use super::*;
 use crate::access::{Rule, TsigKey};
@@ -41,7 +43,7 @@ fn concurrent_passwords_all_work_and_are_a_conflict_until_the_next_change() {
     let resolution = one.change(&RowChange::put(&user("eve", "read", "h3")));
     assert_eq!(one.logins("eve"), ["h3 read"]);
     assert!(!one.tables.has_trouble::<User>("eve", Trouble::Conflict));
-    assert!(matches!(one.undo(&resolution), Err(TableError::Ambiguous(_))));
+    assert_matches!(one.undo(&resolution), Err(TableError::Ambiguous(_)));
 }
 
 #[test]
@@ -161,11 +163,11 @@ fn an_undo_keeps_later_changes_of_other_fields_and_refuses_those_of_its_own() {
     let added = one.change(&RowChange::insert(&user("eve", "admin", "h0")));
     let password = one.change(&RowChange::put(&user("eve", "admin", "h1")));
     let demotion = one.change(&RowChange::put(&user("eve", "read", "h1")));
-    assert!(matches!(one.undo(&added), Err(TableError::ChangedSince(_))));
+    assert_matches!(one.undo(&added), Err(TableError::ChangedSince(_)));
     one.undo(&password).expect("the scope is another field");
     assert_eq!(one.logins("eve"), ["h0 read"]);
     let removal = one.change(&RowChange::remove::<User>("eve"));
-    assert!(matches!(one.undo(&demotion), Err(TableError::ChangedSince(_))));
+    assert_matches!(one.undo(&demotion), Err(TableError::ChangedSince(_)));
     for delta in [&removal, &demotion, &added] {
         one.undo(delta).expect("the later changes are undone");
     }
@@ -183,7 +185,7 @@ fn the_undo_of_a_removal_never_reverts_another_change_of_the_user() {
     again.change(&RowChange::put(&user("eve", "read", "h0")));
     again.change(&RowChange::remove::<User>("eve"));
     for mut node in [one, again] {
-        assert!(matches!(node.undo(&removal), Err(TableError::Ambiguous(_))));
+        assert_matches!(node.undo(&removal), Err(TableError::Ambiguous(_)));
     }
 }
 
@@ -196,7 +198,7 @@ fn an_undo_does_not_revert_the_same_change_by_another_user() {
     one.set(LIST, networks([3]));
     other.set(LIST, networks([2, 3]));
     one.merge(&other);
-    assert!(matches!(one.undo(&demotion), Err(TableError::Ambiguous(_))));
+    assert_matches!(one.undo(&demotion), Err(TableError::Ambiguous(_)));
     assert_eq!(one.tables.removed_twice::<Setting>(LIST).len(), 1);
 }
 
@@ -260,7 +262,7 @@ fn fields_and_tables_of_a_later_release_are_kept_and_never_misread() {
         let mut node = one.clone();
         write_later(&mut node, "user", &eve, field, value);
         assert!(node.logins("eve").is_empty() && node.tables.has_trouble::<User>("eve", Trouble::Later), "{field}");
-        assert!(matches!(node.edit(|draft| draft.change(&RowChange::put(&eve))), Err(TableError::Later(_))));
+        assert_matches!(node.edit(|draft| draft.change(&RowChange::put(&eve))), Err(TableError::Later(_)));
         node.change(&RowChange::remove::<User>("eve"));
         assert_eq!(node.tables.with_trouble(Trouble::Later).count(), 0, "it can be revoked");
     }

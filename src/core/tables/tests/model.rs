@@ -102,7 +102,7 @@ fn facts(tables: &Tables) -> BTreeSet<Fact> {
         let permissions = SCOPES[..=level].iter().map(|scope| format!("account {account} may {scope}"));
         facts.extend(permissions.chain([format!("password {}", user.hash)]).map(|fact| ("user".to_owned(), fact)));
     }
-    let elements = tables.get::<Setting>(LIST).map(|list| list.elements.clone()).unwrap_or_default();
+    let elements = tables.get::<Setting>(LIST).map_or_default(|list| list.elements.clone());
     facts.extend(elements.into_iter().map(|element| (element, String::new())));
     facts
 }
@@ -113,7 +113,7 @@ impl World {
         self.serial += 1;
         let (replica, serial) = (&mut self.replicas[at], self.serial);
         let eve = replica.tables.get::<User>("eve").map(|user| user.value.clone());
-        let mut listed = replica.tables.get::<Setting>(LIST).map(|list| list.elements.clone()).unwrap_or_default();
+        let mut listed = replica.tables.get::<Setting>(LIST).map_or_default(|list| list.elements.clone());
         let rule = Rule { text: "k. update all".to_owned() };
         let change = match action {
             Action::AddToken => RowChange::insert(&token("ci", &serial.to_string())),

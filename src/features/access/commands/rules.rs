@@ -49,7 +49,7 @@ pub(crate) struct RuleArgs {
 
 impl RuleArgs {
     fn text(&self) -> String {
-        self.rule.join(" ") + &self.view.as_ref().map(|view| format!(" view={view}")).unwrap_or_default()
+        self.rule.join(" ") + &self.view.as_ref().map_or_default(|view| format!(" view={view}"))
     }
 }
 

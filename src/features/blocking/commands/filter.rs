@@ -76,8 +76,7 @@ fn add(args: &FilterArgs, period: Option<Schedule>) -> Result<Exit, CommandFailu
         if period.is_some() && present.contains(&None) {
             warn(format!("{name} applied at all times, and now applies only in its periods"));
         }
-        let schedules =
-            period.clone().map(|new| present.into_iter().flatten().chain([new]).collect()).unwrap_or_default();
+        let schedules = period.clone().map_or_default(|new| present.into_iter().flatten().chain([new]).collect());
         FilterRequest { name, group: args.group.group.clone(), enabled: true, schedules }
     };
     args.apply(&client, args.names().into_iter().map(request).collect())

@@ -69,6 +69,6 @@ mod tests {
                 .iter()
                 .all(|none| read_time(none).is_err_and(|why| why.to_string().contains("--end")))
         );
-        assert_eq!(read_time("2h").ok(), Some(Duration::from_secs(7200)));
+        assert_eq!(read_time("2h").ok(), Some(Duration::from_hours(2)));
     }
 }

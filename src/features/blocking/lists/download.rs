@@ -18,7 +18,7 @@ use crate::host::simulation;
 use crate::net::is_public;
 
 /// How long a download may take.
-const TIMEOUT: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_mins(2);
 
 /// A list that was downloaded.
 pub(super) struct Downloaded {

@@ -14,7 +14,7 @@ use crate::node::Command;
 use crate::replica::{NoteKind, catalog_notes};
 
 /// The age of a request when its download starts, including clock skew. Release e8373fd notes no request as served.
-const MAX_AGE: Duration = Duration::from_secs(600);
+const MAX_AGE: Duration = Duration::from_mins(10);
 
 /// The last download of a list, on any node.
 #[derive(Clone, Default)]
@@ -81,7 +81,7 @@ mod tests {
     fn an_old_request_does_not_count() {
         let at = |moment: SystemTime| humantime::format_rfc3339_seconds(moment).to_string();
         let now = SystemTime::now();
-        assert!(is_recent(&at(now)) && is_recent(&at(now + Duration::from_secs(60))));
+        assert!(is_recent(&at(now)) && is_recent(&at(now + Duration::from_mins(1))));
         assert!(!is_recent(&at(now - 2 * MAX_AGE)) && !is_recent(&at(now + 2 * MAX_AGE)) && !is_recent(""));
     }
 }

@@ -13,7 +13,7 @@ use crate::host::spawn_blocking;
 use crate::replica::signing_plans;
 
 /// The pause between runs. A change of the condition ends it early.
-const CHECK_EVERY: Duration = Duration::from_secs(3600);
+const CHECK_EVERY: Duration = Duration::from_hours(1);
 /// The pause before a list is expected to be unpacked.
 pub(super) const RECHECK_AFTER: Duration = Duration::from_secs(1);
 

@@ -32,11 +32,11 @@ use crate::secret_files::SecretFiles;
 use crate::tables::{Kind, RowChange, Trouble};
 
 /// How often a list is downloaded. Public lists change about once a day.
-const REFRESH_EVERY: Duration = Duration::from_secs(24 * 3600);
+const REFRESH_EVERY: Duration = Duration::from_hours(24);
 /// How long to wait after a failure.
-const RETRY_AFTER: Duration = Duration::from_secs(600);
+const RETRY_AFTER: Duration = Duration::from_mins(10);
 /// The time between attempts to approve inherited files.
-const APPROVE_EVERY: Duration = Duration::from_secs(60);
+const APPROVE_EVERY: Duration = Duration::from_mins(1);
 
 /// The maximum number of lists in progress at once. [`ReadingLimits`] bounds their downloads and conversions.
 const MAX_LISTS: usize = 1024;

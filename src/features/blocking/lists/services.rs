@@ -34,7 +34,7 @@ pub(crate) enum RegistryError {
 
 /// Downloads all services. Blocks.
 pub(crate) fn download_services(url: &str) -> Result<Vec<Service>, RegistryError> {
-    let text = download(url, None, false)?.map(|it| it.text).unwrap_or_default();
+    let text = download(url, None, false)?.map_or_default(|it| it.text);
     Ok(serde_json::from_slice::<Registry>(&text)?.blocked_services)
 }
 

@@ -34,7 +34,7 @@ pub(crate) fn list(args: &CheckListArgs) -> Result<Exit, CommandFailure> {
     if args.json.json {
         print_json(&report)?;
     } else if report.checks.is_empty() {
-        let place = args.domain.as_ref().map(|domain| format!(" in {domain}")).unwrap_or_default();
+        let place = args.domain.as_ref().map_or_default(|domain| format!(" in {domain}"));
         print(&format!("no name{place} has a health check; `grapevine check add NAME PROBE` adds one\n"))?;
     } else {
         print(&report.checks.iter().map(render_check).collect::<Vec<_>>().join("\n"))?;

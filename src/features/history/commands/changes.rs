@@ -55,7 +55,7 @@ pub(super) fn walk(
 fn line(change: &ZoneChange) -> String {
     let of = if change.origin == catalog_name() { "the cluster".to_owned() } else { change.origin.display_name() };
     let (number, time) = (change.entry.number, log::moment(change.entry.time_ms()));
-    let set = change.entry.set.as_ref().map(|set| format!(", set {set}")).unwrap_or_default();
+    let set = change.entry.set.as_ref().map_or_default(|set| format!(", set {set}"));
     format!("{number}  {time}  {of}  {}{set}\n", log::summary(&change.entry))
 }
 

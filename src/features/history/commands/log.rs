@@ -94,7 +94,7 @@ pub(super) fn summary(entry: &LogEntry) -> String {
         "begun" => "the history begins",
         other => other,
     };
-    let by = entry.by.as_ref().map(by).unwrap_or_default();
+    let by = entry.by.as_ref().map_or_default(by);
     let counts = match (entry.removed, entry.added) {
         (0, 0) => String::new(),
         (removed, added) => format!("(-{removed} +{added})"),

@@ -81,7 +81,7 @@ impl RecordedChange {
             (cause, ..) => format!("zone {} {cause}", entry.zone),
         };
         // The note of the catalog has the whole change if it is an undo, and otherwise also its creations and deletions.
-        let whole = self.entries.iter().find(|entry| entry.is_configuration()).map(describe).unwrap_or_default();
+        let whole = self.entries.iter().find(|entry| entry.is_configuration()).map_or_default(describe);
         if kind == ChangeKind::Undo && !whole.is_empty() {
             return vec![whole];
         }
@@ -96,7 +96,7 @@ impl RecordedChange {
     /// has no description, and each zone's entry gets its own.
     pub(super) fn stored_undo_note(&self, note: &str, descriptions: &[String], parts: &[Part]) -> String {
         let has_rows = parts.iter().any(|part| part.zone() == catalog_name());
-        let has_several_zones = self.entries.windows(2).any(|pair| pair[0].zone != pair[1].zone);
+        let has_several_zones = self.entries.array_windows().any(|[a, b]| a.zone != b.zone);
         // Earlier releases gave each entry a note that lists all zones.
         let is_in_note = |entry: &HistoryEntry| entry.is_configuration() || note.contains(&entry.zone.to_string());
         let is_private = self.entries.iter().any(is_in_note) || descriptions.len() > 1;

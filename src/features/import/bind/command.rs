@@ -45,7 +45,7 @@ pub(crate) struct ZoneImportArgs {
 }
 
 pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
-    let home = args.file.parent().map(PathBuf::from).unwrap_or_default();
+    let home = args.file.parent().map_or_default(PathBuf::from);
     let ((server, views), options) = args.read(&home)?;
     if server.zones.is_empty() && server.keys.keys.is_empty() && server.keys.unusable.is_empty() {
         return Err(args.unusable("there is no zone and no key in it"));

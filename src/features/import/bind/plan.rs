@@ -144,7 +144,7 @@ impl Plan {
     fn add_signing(&mut self, BindZone { origin, storage, .. }: &BindZone, signing: Result<Option<SignZone>, String>) {
         let base = origin.without_view();
         let found = signing.map_err(|loss| self.losses.push(loss)).unwrap_or_default();
-        let names = found.as_ref().map(|keys| keys.key_names.clone()).unwrap_or_default();
+        let names = found.as_ref().map_or_default(|keys| keys.key_names.clone());
         if *self.key_names.entry(base.clone()).or_insert_with(|| names.clone()) != names {
             self.losses.push(format!(
                 "the views of {base} differ in their signing, and are all signed with the same keys here"

@@ -68,7 +68,7 @@ impl Includes {
                 report.lose(format!("an import reads at most {MAX_FILES} files and {} MiB", MAX_BYTES >> 20));
                 break;
             }
-            let name = path.strip_prefix(base).unwrap_or(&path).display().to_string();
+            let name = path.trim_prefix(base).display().to_string();
             match read_soon(&path, MAX_BYTES - self.bytes) {
                 Ok(bytes) => {
                     self.bytes += bytes.len() as u64;

@@ -97,7 +97,7 @@ impl Imported {
         let (mut removals, mut additions) = (String::new(), String::new());
         for data in self.names.insert(name.clone(), Vec::new()).unwrap_or_default() {
             let rtype = data.split(' ').next().unwrap_or_default();
-            let ttl = self.ttls.get(&(name.clone(), rtype.to_owned())).map(|ttl| format!("{ttl} ")).unwrap_or_default();
+            let ttl = self.ttls.get(&(name.clone(), rtype.to_owned())).map_or_default(|ttl| format!("{ttl} "));
             removals += &match rtype {
                 "CNAME" => format!("remove {name}\n"),
                 rtype => format!("remove {name} CNAME\nremove {name} {rtype}\n"),

@@ -23,7 +23,7 @@ use crate::zone::{Name, Zone};
 /// How long to wait for the other nodes.
 const SPREAD_TIME: Duration = Duration::from_secs(10);
 /// How much longer than usual a request may take. The change can have a million names.
-pub(super) const IMPORT_TIMEOUT: Duration = Duration::from_secs(120);
+pub(super) const IMPORT_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// The request that makes an import.
 pub(super) struct Prepared {

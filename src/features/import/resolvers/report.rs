@@ -242,7 +242,7 @@ impl Lists {
         let mut text = format!("\n{} {title}:\n", plural(reported.len(), "item"));
         for (reason, (_, options)) in by_reason {
             for Listed { option, place, .. } in options.iter().take(MAX_SHOWN) {
-                let place = place.as_ref().map(|it| format!("{it}: ")).unwrap_or_default();
+                let place = place.as_ref().map_or_default(|it| format!("{it}: "));
                 text += &format!("  {place}{}\n", option.replace('\n', " "));
             }
             if options.len() > MAX_SHOWN {

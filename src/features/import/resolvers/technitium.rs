@@ -178,7 +178,7 @@ fn blocking(tree: &mut OptionTree, imported: &mut Imported) {
     }
     let mut addresses = tree.texts("customBlockingAddresses", &mut imported.report);
     addresses.sort_by_key(|address| address.contains(':'));
-    if addresses.windows(2).any(|pair| pair[0].contains(':') == pair[1].contains(':')) {
+    if addresses.array_windows().any(|[a, b]| a.contains(':') == b.contains(':')) {
         imported.report.note("resolver.blocked gets the first address of each family");
     }
     addresses.dedup_by_key(|address| address.contains(':'));

@@ -312,7 +312,7 @@ impl MachineArgs {
     fn complete(&self, seed: Option<&str>) -> Result<NewNode, CommandFailure> {
         let name = answer(self.name.clone(), "--name", "Name of this node", &usual_name())?;
         let address = self.address.map(|address| address.to_string());
-        let usual = own_address(seed).map(|address| address.to_string()).unwrap_or_default();
+        let usual = own_address(seed).map_or_default(|address| address.to_string());
         let address = answer(address, "--address", "Address by which other machines reach it", &usual)?;
         let address = address
             .trim()

@@ -235,7 +235,7 @@ type CsvColumn = (&'static str, fn(&QueryLine) -> String);
 const CSV_COLUMNS: [CsvColumn; 12] = [
     ("time", |line| humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(line.at_ms)).to_string()),
     ("count", |line| line.count.to_string()),
-    ("client", |line| line.client.map(|client| client.to_string()).unwrap_or_default()),
+    ("client", |line| line.client.map_or_default(|client| client.to_string())),
     ("device", |line| line.device.clone().unwrap_or_default()),
     ("name", name),
     ("type", |line| line.rtype.clone()),
@@ -265,6 +265,8 @@ pub(super) fn count(queries: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::features::querylog::handlers::MissingQueries;
 
@@ -282,8 +284,7 @@ mod tests {
         let earlier = [node("its clock is 9 s ahead", &[(1000, "old")])];
         assert_eq!(new_problems(&node("its clock is 10 s ahead", &[(1000, "old")]), &earlier), [""; 0]);
         let news = new_problems(&node("it is down", &[(1000, "old"), (2000, "new")]), &earlier);
-        assert!(
-            matches!(&news[..], [problem, gap] if problem == "ns1: it is down" && gap.ends_with(": new")),
+        assert_matches!(&news[..], [problem, gap] if problem == "ns1: it is down" && gap.ends_with(": new"),
             "{news:?}"
         );
     }

@@ -58,7 +58,7 @@ pub(crate) fn run(args: &DrainArgs) -> Result<Exit, CommandFailure> {
             "no other node takes {}, so this one keeps answering there{}. This node stays drained, and leaves once another one \
              takes over; `grapevine drain --force` leaves now",
             shown(kept.iter().copied()),
-            obstacle.map(|obstacle| format!(": {obstacle}")).unwrap_or_default()
+            obstacle.map_or_default(|obstacle| format!(": {obstacle}"))
         );
         return Err(CommandFailure::say(Exit::No, message));
     }

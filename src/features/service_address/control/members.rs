@@ -107,7 +107,7 @@ impl MemberWatch {
         let replies = join_all(asked).await;
         let has_asked = !replies.is_empty();
         for (name, reply) in replies {
-            let last = self.replies.remove(&name).map(|(_, last)| last).unwrap_or_default();
+            let last = self.replies.remove(&name).map_or_default(|(_, last)| last);
             let report = reply.unwrap_or(last);
             self.replies.insert(name, (Instant::now(), report));
         }
@@ -156,9 +156,9 @@ fn lans_of(member: &MemberStatus) -> NodeLans {
     let (report, is_live) = (member.report.as_deref(), member.state.is_active());
     NodeLans {
         name: member.name.clone(),
-        known: is_live.then(|| gossiped(member).map(known).unwrap_or_default()),
-        in_lan: report.map(|report| report.in_lan.clone()).unwrap_or_default(),
-        announced: report.filter(|_| is_live).map(|report| report.announced.clone()).unwrap_or_default(),
+        known: is_live.then(|| gossiped(member).map_or_default(known)),
+        in_lan: report.map_or_default(|report| report.in_lan.clone()),
+        announced: report.filter(|_| is_live).map_or_default(|report| report.announced.clone()),
     }
 }
 
@@ -176,6 +176,6 @@ fn candidate(member: &MemberStatus) -> Candidate {
     });
     let states = gossiped(member).into_iter().flat_map(|report| &report.addresses);
     let held_down = states.filter(|state| state.problem.as_deref() == Some(HOLD_DOWN)).map(|state| state.address);
-    let announced = member.report.as_ref().map(|report| report.announced.clone()).unwrap_or_default();
+    let announced = member.report.as_ref().map_or_default(|report| report.announced.clone());
     Candidate { gossip: member.gossip, offers, announced, held_down: held_down.collect() }
 }

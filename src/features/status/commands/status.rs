@@ -74,7 +74,7 @@ fn show(args: &StatusArgs, client: &ControlClient) -> Result<Exit, CommandFailur
 
 /// One line for monitoring systems, which may show no other.
 fn headline(status: &Status) -> String {
-    let worst = worst_problem(status).map(|it| it + "; ").unwrap_or_default();
+    let worst = worst_problem(status).map_or_default(|it| it + "; ");
     with_count(&(worst + &status.overview.summary), status.problem_count())
 }
 
@@ -120,7 +120,7 @@ fn worst_problem(status: &Status) -> Option<String> {
 pub(super) fn glance(status: &Status, now_ms: u64, all: bool) -> String {
     let overview = &status.overview;
     let colour = if overview.is_well { Colour::Green } else { Colour::Yellow };
-    let worst = worst_problem(status).map(|problem| wrap(&problem, "")).unwrap_or_default();
+    let worst = worst_problem(status).map_or_default(|problem| wrap(&problem, ""));
     let summary = paint(colour, (worst + &wrap(&overview.summary, "")).trim_end());
     let service: String =
         overview.service.iter().map(|address| format!("{}\n", service_holder(address, now_ms))).collect();

@@ -40,7 +40,7 @@ fn render(adopted: &Adopted) -> String {
     if removed.is_empty() {
         return format!("{origin} can be edited on any node from serial {serial} on\n{members}");
     }
-    let warning = warning.as_ref().map(|warning| wrap(&format!("warning: {warning}"), "")).unwrap_or_default();
+    let warning = warning.as_ref().map_or_default(|warning| wrap(&format!("warning: {warning}"), ""));
     let removed = removed.join(", ");
     format!("{origin} can be edited on any node from serial {serial} on; removed: {removed}\n{members}{warning}")
 }

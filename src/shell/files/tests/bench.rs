@@ -23,7 +23,7 @@ use crate::working_copy::{Decision, DirectoryKind, FileRemarks, HeldFile, is_rep
 use crate::zone::{Change, Name, Zone, ZoneContent, ZoneSet};
 
 /// How long to wait for any fact.
-const DEADLINE: Duration = Duration::from_secs(180);
+const DEADLINE: Duration = Duration::from_mins(3);
 
 /// The zone of most tests.
 pub(super) const EXAMPLE: &str = "\

@@ -146,7 +146,7 @@ async fn a_file_that_was_missing_and_returns_unchanged_is_released() {
     // The attributes of an old file prove that it has not changed.
     let bench = bench
         .restart(|bench| {
-            let long_ago = FileTimes::new().set_modified(SystemTime::now() - Duration::from_secs(60));
+            let long_ago = FileTimes::new().set_modified(SystemTime::now() - Duration::from_mins(1));
             let file = File::options().write(true).open(bench.path("example.zone")).expect("the file");
             file.set_times(long_ago).expect("its time");
         })

@@ -1,5 +1,6 @@
 //! Saves become edits.
 
+use std::assert_matches;
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
@@ -34,7 +35,7 @@ async fn a_save_becomes_the_difference_and_the_file_gets_the_new_serial() {
     bench.until("the edit arrives", |bench| bench.world().serial("example.") == 101).await;
     bench.settled("example.zone", "example.").await;
     let [changes] = &bench.edits("example.")[..] else { panic!("one edit") };
-    assert!(matches!(&changes[..], [Change::Remove(_), Change::Add(_)]), "{changes:?}");
+    assert_matches!(&changes[..], [Change::Remove(_), Change::Add(_)], "{changes:?}");
     let text = bench.read("example.zone");
     assert!(text.contains("www A 192.0.2.11   ; front\n") && text.contains(" 101 3600"), "{text}");
 }

@@ -1,5 +1,6 @@
 //! The driver with small cores: a scripted one, and real membership.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, UdpSocket};
 use std::sync::{Arc, Mutex};
@@ -273,7 +274,7 @@ async fn a_stop_says_goodbye_and_waits_for_writes() {
     running.ports.written.send((id, Ok(()))).await.unwrap();
     let (events, commands) = (running.events.clone(), running.ports.commands.clone());
     assert!(running.ended().await.is_ok());
-    assert!(matches!(events.lock().unwrap().last(), Some(Event::Persisted { id: PersistId(1), .. })));
+    assert_matches!(events.lock().unwrap().last(), Some(Event::Persisted { id: PersistId(1), .. }));
     assert!(commands.send((delete(), oneshot::channel().0)).await.is_err(), "no commands any more");
 }
 
@@ -283,7 +284,7 @@ async fn without_its_store_a_driver_ends() {
     let Ports { written, .. } = ports;
     drop(written);
     let ended = timeout(DEADLINE, task).await.unwrap().unwrap();
-    assert!(matches!(ended, Err(DriverError::StoreEnded)));
+    assert_matches!(ended, Err(DriverError::StoreEnded));
 }
 
 #[tokio::test]

@@ -13,7 +13,7 @@ use crate::resolver::message_records::has_type;
 use crate::resolver::without_ipv6::without_ipv6;
 
 /// The highest TTL of synthetic records if no SOA record gives one (RFC 6147 §5.1.7).
-const SYNTHETIC_TTL: Duration = Duration::from_secs(600);
+const SYNTHETIC_TTL: Duration = Duration::from_mins(10);
 
 impl Answer {
     pub(in crate::resolver) fn modified_by(self, modification: Modification) -> Answer {

@@ -35,7 +35,7 @@ const PROBE_WAIT: Duration = Duration::from_millis(250);
 /// The pause between probes while answers contradict the verdict.
 const SHORT_PAUSE: Duration = Duration::from_secs(1);
 /// The pause between probes that decide nothing.
-const LONG_PAUSE: Duration = Duration::from_secs(60);
+const LONG_PAUSE: Duration = Duration::from_mins(1);
 /// The pause between probes that find out whether a validated upstream has turned on DNS64.
 const DNS64_PAUSE: Duration = Duration::from_mins(10);
 

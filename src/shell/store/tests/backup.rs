@@ -1,5 +1,6 @@
 //! Backups, and copies of a data directory that are distinguished from the original.
 
+use std::assert_matches;
 use std::fs;
 use std::path::Path;
 
@@ -72,7 +73,7 @@ fn a_backup_is_restored_into_an_empty_directory_alone() {
     let backup = Backup::read(&path).expect("it is whole");
     fs::write(other.path().join("mine"), "").expect("a file");
     let error = backup.restore(other.path()).expect_err("it holds something");
-    assert!(matches!(error, BackupError::NotEmpty { .. }), "{error}");
+    assert_matches!(error, BackupError::NotEmpty { .. }, "{error}");
     assert_eq!(fs::read_dir(other.path()).expect("it is there").count(), 1);
     fs::remove_file(other.path().join("mine")).expect("it is there");
     fs::create_dir(other.path().join("lost+found")).expect("a directory");

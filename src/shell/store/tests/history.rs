@@ -86,7 +86,7 @@ fn old_entries_go_by_number_by_age_and_by_room() {
     }
     let kept = serials(&store.history(&query("b.", 1000)).expect("a page"));
     assert!(kept.len() < 30 && kept[0] == 100, "{kept:?}");
-    assert!(kept.windows(2).all(|pair| pair[0] == pair[1] + 1), "what is kept has no gaps: {kept:?}");
+    assert!(kept.array_windows().all(|[a, b]| *a == *b + 1), "what is kept has no gaps: {kept:?}");
 }
 
 #[test]
@@ -165,7 +165,7 @@ fn observations_push_out_no_edit_and_old_ones_are_joined() {
     let (mut store, saved) = reopen(store, &directory);
     let page = store.history(&query("a.", 1000)).expect("a page");
     assert_eq!(serials(&page), (744..=1000).rev().chain([500, 499, 2, 1]).collect::<Vec<_>>());
-    assert!(page.entries.windows(2).all(|pair| pair[0].1.before == pair[1].1.after), "the history has no gaps");
+    assert!(page.entries.array_windows().all(|[a, b]| a.1.before == b.1.after), "the history has no gaps");
     assert_eq!(saved.last_edits, [("a.".parse().expect("a name"), (500, [7; 8]))]);
 
     store.retain(Retention { edits: 1, ..Retention::default() });

@@ -8,6 +8,7 @@ mod history;
 mod releases;
 mod versions;
 
+use std::assert_matches;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
@@ -181,7 +182,7 @@ fn a_deleted_file_is_written_again_and_its_directory_stays_locked() {
     store.commit(&[&[journal(ZONE, 0)]]).expect("a commit");
     fs::remove_file(Store::path_in(directory.path())).expect("it is ours");
     store.commit(&[&[journal(ZONE, 1)]]).expect("a commit into a new file");
-    assert!(matches!(home::claim(directory.path()), Err(StoreError::InUse { .. })));
+    assert_matches!(home::claim(directory.path()), Err(StoreError::InUse { .. }));
     assert_eq!(positions(&reopen(store, &directory).1), [0, 1]);
 }
 
@@ -208,7 +209,7 @@ fn refusal(bytes: &[u8]) -> StoreError {
 fn a_file_that_is_no_store_is_refused_and_kept() {
     for bytes in [&b""[..], b"short", &[0u8; 8192], &b"SQLite format 3\0".repeat(1000)] {
         let error = refusal(bytes);
-        assert!(matches!(error, StoreError::Foreign { .. }), "{error}");
+        assert_matches!(error, StoreError::Foreign { .. }, "{error}");
         assert!(error.to_string().contains("move it away"), "{error}");
     }
 }
@@ -222,7 +223,7 @@ fn another_programs_redb_file_is_refused() {
     transaction.commit().expect("a commit");
     drop(database);
     let error = Store::open(directory.path()).err().expect("it is refused");
-    assert!(matches!(error, StoreError::Foreign { .. }), "{error}");
+    assert_matches!(error, StoreError::Foreign { .. }, "{error}");
 }
 
 #[test]
@@ -270,7 +271,7 @@ fn a_damaged_file_is_refused_or_unharmed_whichever_byte_was_hit() {
     assert!(refused > 5, "only {refused} damaged files were noticed");
     fs::write(&path, &bytes[..bytes.len() / 2]).expect("the file");
     let error = Store::open(directory.path()).err().expect("half a file is refused");
-    assert!(matches!(error, StoreError::Damaged { .. }), "{error}");
+    assert_matches!(error, StoreError::Damaged { .. }, "{error}");
 }
 
 #[test]

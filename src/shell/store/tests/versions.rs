@@ -1,5 +1,6 @@
 //! Older versions of zones, found in the history on disk.
 
+use std::assert_matches;
 use std::time::{Duration, Instant};
 
 use super::*;
@@ -145,7 +146,7 @@ fn versions_are_found_beyond_a_bulk_edit_and_after_a_restart_and_not_beyond_rete
     node.edit_often(200);
     assert!(node.find(90).is_ok());
     let missing = node.find(1000).expect_err("it is not kept any more");
-    assert!(matches!(missing.end, Some(Unreachable::Begins(_))), "{missing:?}");
+    assert_matches!(missing.end, Some(Unreachable::Begins(_)), "{missing:?}");
 }
 
 #[test]

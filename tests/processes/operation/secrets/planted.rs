@@ -199,7 +199,7 @@ impl Planted {
         wait_for("all lists to be read", || {
             let lists: Value = serde_json::from_str(&self.node.told(&["blocklist", "list", "--json"])).expect("JSON");
             let is_tried = |list: &Value| !list["read_ms"].is_null() || !list["problem"].is_null();
-            lists.as_array().expect("a list").iter().all(is_tried).then_some(()).ok_or(lists)
+            lists.as_array().expect("a list").iter().all(is_tried).ok_or(lists)
         });
     }
 

@@ -50,10 +50,9 @@ fn compare(generate: fn(&mut Config), start: fn(&Path, SocketAddr) -> StockProgr
         ]))
         .expect("JSON");
         let reported = report["options"]["reported"].as_array().expect("a list").iter();
-        let reported =
-            Vec::from_iter(reported.map(|it| {
-                (it["place"].as_str().map(|place| config.line(place)).unwrap_or_default(), word(&it["reason"]))
-            }));
+        let reported = Vec::from_iter(
+            reported.map(|it| (it["place"].as_str().map_or_default(|place| config.line(place)), word(&it["reason"]))),
+        );
         wait_for("the program", || Outcome::of(at, "localhost").rcode.ok_or_else(|| (seed, program.log())));
         let differences = questions.iter().filter_map(|question| difference(question, at, node.dns));
         let (known, open): (Vec<_>, Vec<_>) =

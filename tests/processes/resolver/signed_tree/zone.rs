@@ -151,7 +151,7 @@ impl Zone {
             let mut fields = Vec::from_iter(line.split_whitespace().take_while(|field| !field.starts_with(';')));
             let [owner, _, _, rtype, first, ..] = fields[..] else { return None };
             let is_signature = rtype == "RRSIG";
-            let (rtype, name) = (if is_signature { first } else { rtype }, owner.strip_suffix(origin).unwrap_or(owner));
+            let (rtype, name) = (if is_signature { first } else { rtype }, owner.trim_suffix(origin));
             if rtype == "DS" && children.iter().any(|child| child.origin == owner && child.flaw == Flaw::RemovedDs) {
                 return None;
             }

@@ -1,5 +1,6 @@
 //! Notes about zone files are stored together with the edits from these files, or not at all.
 
+use std::assert_matches;
 use std::sync::Arc;
 
 use super::FileNotes;
@@ -43,7 +44,7 @@ fn a_note_is_written_with_the_edit_that_it_comes_with() {
     world.hung.insert(0, Vec::new());
     world.tell(0, Event::Command { ticket: Ticket(1), command: save(1, "first") });
     let writes = answer(&mut world, true, Ok(()));
-    assert!(matches!(writes[..], [Write::Journal { .. }, Write::FileNote(_)]), "{writes:?}");
+    assert_matches!(writes[..], [Write::Journal { .. }, Write::FileNote(_)], "{writes:?}");
     assert!(world.done[&Ticket(1)].is_ok());
     assert_eq!(on_disk(&world).as_deref(), Some("first"));
 }
@@ -75,7 +76,7 @@ fn the_note_of_a_refused_command_is_not_stored() {
     let refused = Command::FromFile { command: Box::new(elsewhere), note: note("second") };
     world.tell(0, Event::Command { ticket: Ticket(2), command: refused });
     world.pass(50);
-    assert!(matches!(world.done[&Ticket(2)], Err(CommandError::NoSuchZone(_))));
+    assert_matches!(world.done[&Ticket(2)], Err(CommandError::NoSuchZone(_)));
     assert_eq!(on_disk(&world).as_deref(), Some("first"));
 }
 
@@ -88,7 +89,7 @@ fn a_note_that_a_failing_disk_kept_is_put_back() {
     world.tell(0, Event::Command { ticket: Ticket(2), command: save(2, "second") });
     world.pass(50);
     answer(&mut world, true, Err(WriteFailure { fault: None, reason: "the disk is on fire".to_owned() }));
-    assert!(matches!(world.done[&Ticket(2)], Err(CommandError::NotStored(_))));
+    assert_matches!(world.done[&Ticket(2)], Err(CommandError::NotStored(_)));
     assert_eq!(on_disk(&world).as_deref(), Some("second"), "the disk erred");
     world.release_disk(0);
     world.pass(50);

@@ -1,5 +1,6 @@
 //! Edits by records: repeated, as a dry run, and with waits.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use crate::node::tests::world::{World, ZONE, a, cname, direct, name};
@@ -103,8 +104,7 @@ fn a_dry_run_tells_what_would_change_and_changes_nothing() {
     let ticket = world.send(0, DirectEdit { dry_run: true, ..direct(&changes, None) });
     let applied = world.done.remove(&ticket).expect("an answer").expect("it is legal");
     assert!(applied.changed && applied.serial == 1);
-    assert!(
-        matches!(&applied.detail.expect("what would change").changes[..], [Change::Add(record)] if record.ttl == 60)
+    assert_matches!(&applied.detail.expect("what would change").changes[..], [Change::Add(record)] if record.ttl == 60
     );
     assert_eq!(world.nodes[0].replica().root(), before);
     world.edit(0, &changes).expect("and then it is done");
@@ -221,7 +221,7 @@ fn an_edit_that_waits_for_all_is_answered_when_the_last_disk_has_it() {
     assert_eq!(world.clock, began, "nothing had to be asked again");
 
     world.hung.insert(2, Vec::new());
-    let quorum = Wait { level: WaitFor::Quorum, timeout: Duration::from_secs(60) };
+    let quorum = Wait { level: WaitFor::Quorum, timeout: Duration::from_mins(1) };
     let ticket = world.send(0, DirectEdit { wait: Some(quorum), ..request(2) });
     let applied = world.done.remove(&ticket).expect("two of three are enough").expect("it is done");
     let spread = applied.detail.expect("details").spread.expect("how far");

@@ -1,5 +1,7 @@
 //! Several changes as one: all or none, through refusals, a full disk and a crash, and on every node.
 
+use std::assert_matches;
+
 use crate::access::TsigKey;
 use crate::blocking::{BlockingChange, ListPurpose, POLICY_ZONE, RuleScope, Subject, new_policy_zone};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
@@ -121,7 +123,7 @@ fn changes_of_several_zones_are_made_at_one_moment_and_reach_all_nodes() {
     let reused = Transaction { parts: vec![records(ZONE, "sets", 9)], ..transaction(Vec::new(), "a") };
     let hash = Some(ClientRequest { id: "a".to_owned(), hash: [8; 8] });
     let reused = Transaction { source: EditSource { request: hash, ..other.source }, ..reused };
-    assert!(matches!(world.make(0, reused), Err(CommandError::RequestReused { .. })));
+    assert_matches!(world.make(0, reused), Err(CommandError::RequestReused { .. }));
 }
 
 #[test]
@@ -214,7 +216,7 @@ fn a_disk_that_fails_or_a_crash_leaves_all_of_it_or_nothing() {
     let mut world = world();
     let before = world.found(0);
     world.full.insert(0);
-    assert!(matches!(world.make(0, transaction(all_kinds(), "d")), Err(CommandError::NotStored(_))));
+    assert_matches!(world.make(0, transaction(all_kinds(), "d")), Err(CommandError::NotStored(_)));
     world.full.clear();
     world.pass(5_000);
     assert_eq!(world.found(0), before);

@@ -140,7 +140,7 @@ impl Records {
 
     /// A device with a fixed address or name. dnsmasq resolves its name while it has a lease.
     fn dhcp_host(&self, line: &Line, taken: &BTreeSet<Name>, imported: &mut Imported) {
-        let is_time = |part: &str| part.strip_suffix(['s', 'm', 'h', 'd', 'w']).unwrap_or(part).parse::<u32>().is_ok();
+        let is_time = |part: &str| part.trim_suffix(['s', 'm', 'h', 'd', 'w']).parse::<u32>().is_ok();
         let is_name = |part: &&String| {
             !matches!(part.as_str(), "" | "infinite" | "ignore")
                 && !part.contains([':', '*', '['])
@@ -183,7 +183,7 @@ pub(super) fn note_differences(imported: &mut Imported) {
         }
         if answers.iter().all(|data| matches!(data.as_str(), "A 0.0.0.0" | "AAAA ::")) && !is_closed {
             report.note("the name is blocked for all record types; dnsmasq forwards the others");
-        } else if ["A ", "AAAA ", "HTTPS "].map(has).windows(2).any(|pair| pair[0] != pair[1]) && !is_closed {
+        } else if ["A ", "AAAA ", "HTTPS "].map(has).array_windows().any(|[a, b]| a != b) && !is_closed {
             report.note(
                 "A, AAAA and HTTPS records hide each other here; dnsmasq may forward the other address family \
                  and HTTPS queries. Add missing records as local names",

@@ -90,7 +90,7 @@ impl Backup {
     }
 
     fn rows(&self, table: &str) -> &[Row] {
-        self.tables.get(table).map(Vec::as_slice).unwrap_or_default()
+        self.tables.get(table).map_or_default(Vec::as_slice)
     }
 
     /// The groups of each entry of a table.
