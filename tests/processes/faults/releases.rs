@@ -1,104 +1,21 @@
-//! Data and backups that earlier releases wrote, opened with the present program. See `tests/releases/README.md`.
+//! Zones and backups that the first releases wrote, opened with the present program. See `tests/releases/README.md`.
 
 use std::assert_matches;
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
 
 use hickory_server::proto::rr::RecordType;
 use serde_json::Value;
 
+use super::archives::{Release, differences, json, list};
 use crate::support::client::lookup;
 use crate::support::harness::*;
 
-/// The commits of the releases.
+/// The releases whose archives have held files, conflicts and a second node.
 const RELEASES: [&str; 2] = ["eff50b8", "4a3b72a"];
 
 /// The zones whose files are held on the first node.
 const HELD: [&str; 3] = ["broken.example.", "large.example.", "missing.example."];
-
-/// The data of one release.
-struct Release {
-    scene: Scene,
-    home: PathBuf,
-}
-
-impl Release {
-    fn unpack(commit: &str) -> Release {
-        let scene = Scene::new();
-        let home = scene.path("release");
-        fs::create_dir(&home).expect("the directory is ours");
-        let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/releases/{commit}/data.tar.xz"));
-        let output = run("tar", &["-xJf", text(&archive), "-C", text(&home)]);
-        assert!(output.status.success(), "{}", said(&output));
-        // The history would delete its entries when they are 90 days old.
-        fs::write(home.join("settings"), "[history]\nkeep = \"36500d\"\n").expect("the directory is ours");
-        Release { scene, home }
-    }
-
-    /// A node with the data and the zone files of that release.
-    fn node(&self, name: &str) -> Node {
-        let mut node = self.new_node(name);
-        (node.data, node.zones) = (self.home.join(name).join("data"), self.home.join(name).join("zones"));
-        node
-    }
-
-    /// A node with the data of the backup.
-    fn restored(&self, name: &str) -> Node {
-        let node = self.new_node(name);
-        let output = run(PROGRAM, &["restore", text(&self.home.join("backup")), "--data", text(&node.data)]);
-        assert!(output.status.success(), "{}", said(&output));
-        node
-    }
-
-    fn new_node(&self, name: &str) -> Node {
-        self.scene.node(name).flag("--config", text(&self.home.join("settings")))
-    }
-
-    /// What the old program printed.
-    fn said(&self, name: &str) -> String {
-        fs::read_to_string(self.home.join("said").join(name)).expect("it is in the archive")
-    }
-
-    fn said_json(&self, name: &str) -> Value {
-        serde_json::from_str(&self.said(name)).expect("JSON")
-    }
-
-    /// The zones that the old program served.
-    fn origins(&self) -> Vec<String> {
-        list(&self.said_json("1.zones")).iter().map(|zone| word(&zone["origin"])).collect()
-    }
-}
-
-fn list(value: &Value) -> &[Value] {
-    value.as_array().expect("a list")
-}
-
-fn json(node: &Node, arguments: &[&str]) -> Value {
-    serde_json::from_str(&node.told(&[arguments, &["--json"]].concat())).expect("JSON")
-}
-
-/// Members that concern other nodes or the moment, or that each release words anew.
-const CHANGING: [&str; 9] = ["digest", "same_on", "live", "ambiguous", "why", "keep", "restore", "show", "drop"];
-
-/// Lists what `now` lacks or has otherwise than `before`. Releases add members to objects.
-fn differences(place: &str, now: &Value, before: &Value) -> Vec<String> {
-    match (now, before) {
-        (Value::Object(now), Value::Object(before)) => {
-            let kept = before.iter().filter(|(name, _)| !CHANGING.contains(&name.as_str()));
-            let member =
-                |(name, before)| differences(&format!("{place}.{name}"), now.get(name).unwrap_or(&Value::Null), before);
-            kept.flat_map(member).collect()
-        }
-        (Value::Array(now), Value::Array(before)) if now.len() == before.len() => {
-            let pairs = now.iter().zip(before).enumerate();
-            pairs.flat_map(|(at, (now, before))| differences(&format!("{place}[{at}]"), now, before)).collect()
-        }
-        // An earlier release may not have known it.
-        _ if now == before || before.is_null() => Vec::new(),
-        _ => vec![format!("{place}: {before} is {now} now")],
-    }
-}
 
 fn held(node: &Node) -> BTreeSet<String> {
     list(&node.status()["held"]).iter().map(|file| word(&file["origin"])).collect()
@@ -125,7 +42,7 @@ fn assert_whole(release: &Release, node: &Node) {
 }
 
 #[test]
-fn data_of_every_release_opens_whole() {
+fn zones_of_the_first_releases_open_whole() {
     for commit in RELEASES {
         let release = Release::unpack(commit);
         let mut node = release.node("node1");
@@ -151,7 +68,7 @@ fn data_of_every_release_opens_whole() {
 }
 
 #[test]
-fn data_of_every_release_is_edited_like_any_other() {
+fn zones_of_the_first_releases_are_edited_like_any_other() {
     for commit in RELEASES {
         let release = Release::unpack(commit);
         let mut node = release.node("node1");
@@ -192,7 +109,7 @@ fn data_of_every_release_is_edited_like_any_other() {
 }
 
 #[test]
-fn backups_of_every_release_are_restored() {
+fn backups_of_the_first_releases_are_restored() {
     for commit in RELEASES {
         let release = Release::unpack(commit);
         let mut node = release.restored("restored");
