@@ -5,8 +5,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use grapevine::migration::Converted;
 use grapevine::replica::{
-    ActorId, Batch, Converted, Declaration, EditMode, EditOrigin, EditRequest, EditSource, Hlc, SavedZone, StoredState,
+    ActorId, Batch, Declaration, EditMode, EditOrigin, EditRequest, EditSource, Hlc, SavedZone, StoredState,
     ZoneReplica, ZoneState, is_declared,
 };
 use grapevine::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent};

@@ -10,11 +10,9 @@ use super::handle::Cluster;
 use crate::admin::ApiError;
 use crate::host::spawn_blocking;
 use crate::master::record_to_text;
+use crate::migration::{remove_former_alias_addresses, without_alias_addresses};
 use crate::ports::{HistoryRequest, read_history};
-use crate::replica::{
-    HistoryEntry, HistoryPage, HistoryQuery, HistoryWalk, Unreachable, remove_former_alias_addresses,
-    without_alias_addresses,
-};
+use crate::replica::{HistoryEntry, HistoryPage, HistoryQuery, HistoryWalk, Unreachable};
 use crate::zone::{Name, Record, RecordType, Zone, ZoneDelta, catalog_name, served_serial};
 
 /// How many entries are read at once while walking back.

@@ -25,6 +25,7 @@ pub mod jobs;
 pub mod local;
 pub mod master;
 pub mod membership;
+pub mod migration;
 pub mod named_conf;
 pub mod net;
 pub mod node;

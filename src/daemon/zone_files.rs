@@ -19,10 +19,11 @@ use crate::cluster::{Ended, Parts};
 use crate::config::Config;
 use crate::files::{DeclaredPaths, DirectoryOptions, FilesError, OldTexts, ZoneFiles};
 use crate::host::spawn_blocking_in;
+use crate::migration::written_zones;
 use crate::ports::{
     BarrierRequest, CommandRequest, DecisionRequest, FilesHandle, FirstText, Published, SharingPort, VersionRequest,
 };
-use crate::replica::{FileNote, StoredState, Write, written_zones};
+use crate::replica::{FileNote, StoredState, Write};
 use crate::store::Store;
 use crate::working_copy::{DirectoryKind, FileRemarks, HeldFile, is_replicated};
 use crate::zone::{Name, Zone, ZoneSet};

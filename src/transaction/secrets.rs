@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::blocking::POLICY_ZONE;
 use crate::cluster::{Cluster, ClusterKeys, Component, Parts};
 use crate::encryption::{KeySealer, without_credentials};
+use crate::migration::seal_lists;
 use crate::settings::ClusterSetting;
 
 const NO_KEY: &str = "this cluster has no key to encrypt it with; `grapevine key generate` generates one";
@@ -46,6 +47,6 @@ impl UrlSealer {
     /// Whether a URL in the policy zone needs a former key of the cluster.
     pub(crate) fn has_old_seal(&self) -> bool {
         let (zones, zone) = (self.cluster.zones.load(), POLICY_ZONE.parse().expect("a name"));
-        zones.get(&zone).is_some_and(|policy| !self.sealer.seal_lists(policy, true).is_empty())
+        zones.get(&zone).is_some_and(|policy| !seal_lists(&self.sealer, policy, true).is_empty())
     }
 }

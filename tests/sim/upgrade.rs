@@ -6,7 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use grapevine::replica::{Batch, Converted, Hlc, ZoneState};
+use grapevine::migration::Converted;
+use grapevine::replica::{Batch, Hlc, ZoneState};
 use grapevine::zone::{Change, RecordType};
 
 use crate::kept::{Kept, KeptZone};

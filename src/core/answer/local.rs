@@ -10,12 +10,10 @@ use super::policy;
 use super::resolve::{MAX_HOPS, Resolution, beside_cname};
 use super::trace::{Match, StepSource, ZoneMatch};
 use crate::cluster_state::{ClusterSnapshot, ClusterState};
-use crate::local::{DEFAULT_TTL, LocalMatch, LocalSource, NameRefusal, has_addresses, is_exception};
-use crate::tables::is_local_data;
+use crate::local::{DEFAULT_TTL, LocalMatch, LocalSource, NameRefusal, has_addresses};
+use crate::migration::closer_imported_name;
 use crate::zone::{Name, NameEntry, RecordType, Zone, ZoneSet, wire_parent};
 
-/// The policy zone that has the local names of earlier releases until they are converted, in wire form.
-const IMPORTED: &[u8] = b"\x08imported\0";
 /// The SOA rdata of negative answers, without its first and its last field (RFC 6303 §3).
 const SOA_MIDDLE: &[u8] = b"\x06nobody\x07invalid\0\0\0\0\x01\0\0\x0e\x10\0\0\x04\xb0\0\x09\x3a\x80";
 
@@ -41,25 +39,8 @@ pub fn local_match<'a>(
     if found.records.take_if(|records| is_displaced_device(zones, state, server, *records)).is_some() {
         found.exists = false;
     }
-    let Some(zone) = server.policies.configured(IMPORTED).and_then(|origin| zones.get(origin)) else { return found };
-    // Of two wildcards, the longer one is closer.
-    let closeness = |entry: NameEntry<'_>, suffix: usize| match entry.name().is_wildcard() {
-        true => entry.owner().len() - suffix,
-        false => usize::MAX,
-    };
-    let is_closer = |old: &NameEntry<'_>| {
-        found.records.is_none_or(|(source, new)| {
-            let is_replaced = source == LocalSource::Written
-                && (old.get(rtype).is_none() || [rtype, RecordType::CNAME].iter().any(|it| new.get(*it).is_some()));
-            let (old, new) = (closeness(*old, IMPORTED.len()), closeness(new, 1));
-            old > new || old == new && !is_replaced
-        })
-    };
-    match policy::trigger(zone, name)
-        .filter(|entry| is_local_data(entry.rrsets().flat_map(|it| it.rdatas().map(move |rdata| (it.rtype, rdata)))))
-        .filter(|entry| !is_exception(*entry, name))
-        .filter(is_closer)
-    {
+    let policy_entry = |origin: &[u8]| policy::trigger(zones.get(server.policies.configured(origin)?)?, name);
+    match closer_imported_name(policy_entry, name, rtype, &found) {
         Some(entry) => LocalMatch { records: Some((LocalSource::Imported, entry)), exists: true, ..found },
         None => found,
     }

@@ -11,8 +11,9 @@ use super::policy_zones::{group_origin, list_origin};
 use super::refusal::whom;
 use super::tables::Pause;
 use crate::encryption::shown_url;
+use crate::migration::{IgnoredRecord, PolicyRecord, PolicyRecords, PolicyRows};
 use crate::net::HardwareAddress;
-use crate::tables::{IgnoredRecord, PolicyRecord, PolicyRecords, PolicyRows, Tables};
+use crate::tables::Tables;
 use crate::zone::{Name, Zone};
 
 /// The blocklists, client groups, named devices and pauses.

@@ -15,7 +15,8 @@ use super::record_draft::RecordDraft;
 use super::tables::{Group, ListRefresh, Pause, Subscription};
 use crate::cluster_state::EntryDraft;
 use crate::devices::Device;
-use crate::tables::{ChangeRefused, PolicyKind, PolicyRecords, PolicyWriter, RowId, TableError, Tables};
+use crate::migration::{PolicyKind, PolicyRecords, PolicyWriter};
+use crate::tables::{ChangeRefused, RowId, TableError, Tables};
 use crate::zone::{Name, Zone, ZoneSet};
 
 /// The most rows in one conversion. The others follow.

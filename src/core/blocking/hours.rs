@@ -42,6 +42,15 @@ impl Schedule {
     }
 }
 
+impl fmt::Display for Schedule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.read() {
+            Ok(hours) => hours.fmt(f),
+            Err(error) => error.fmt(f),
+        }
+    }
+}
+
 /// A minute of a week.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LocalMinute {

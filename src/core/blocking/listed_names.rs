@@ -20,14 +20,10 @@ pub struct ListedName {
     pub name: String,
     /// A description of the action.
     pub action: String,
-    /// Its schedule, such as `from 20:00 to 07:00 on weekdays`. `null` if always.
-    #[serde(default)]
-    pub hours: Option<String>,
     /// The action as data.
     #[serde(default)]
     pub effect: RuleEffect,
-    /// The schedule as data.
-    #[serde(default)]
+    /// Its schedule. `null` if always.
     pub schedule: Option<Schedule>,
 }
 
@@ -88,16 +84,15 @@ pub fn listed_names(zone: &Zone) -> impl Iterator<Item = ListedName> {
         Some(ListedName {
             action: describe(entry)?,
             name,
-            hours: hours.map(|hours| hours.to_string()),
             effect: RuleEffect::of_target(entry.get(RecordType::CNAME).and_then(|it| it.rdatas().next())),
             schedule: hours.map(Hours::to_schedule),
         })
     });
     let mut names: Vec<ListedName> = names.collect();
-    names.sort_by(|a, b| (&a.name, &a.hours).cmp(&(&b.name, &b.hours)));
+    names.sort_by(|a, b| (&a.name, &a.schedule).cmp(&(&b.name, &b.schedule)));
     let packed = zone.sorted_packed_owners().filter(|owner| !owner.starts_with(WILDCARD)).filter_map(|owner| {
         let (name, _) = name_and_hours(&Name::from_wire(&owner).ok()?, zone.origin())?;
-        Some(ListedName { name, action: BLOCKED.to_owned(), hours: None, effect: RuleEffect::Blocked, schedule: None })
+        Some(ListedName { name, action: BLOCKED.to_owned(), effect: RuleEffect::Blocked, schedule: None })
     });
     let (mut names, mut packed) = (names.into_iter().peekable(), packed.peekable());
     let merged = std::iter::from_fn(move || {
@@ -106,7 +101,7 @@ pub fn listed_names(zone: &Zone) -> impl Iterator<Item = ListedName> {
     merged.chain(read_all(zone, zone.origin()).0.into_iter().map(|rule| {
         let effect = RuleEffect::of_pattern(rule.action);
         let action = if effect == RuleEffect::Allowed { REAL_ANSWER } else { BLOCKED }.to_owned();
-        ListedName { name: rule.to_string(), action, hours: None, effect, schedule: None }
+        ListedName { name: rule.to_string(), action, effect, schedule: None }
     }))
 }
 

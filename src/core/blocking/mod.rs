@@ -74,8 +74,7 @@ pub use list_state::{ListState, without_quote};
 pub use listed_names::{ListedName, RuleEffect, listed_names, rule_count};
 pub use name_pattern::{NamePattern, PatternAction};
 pub use policy_zones::{
-    IMPORTED_ZONE, POLICY_ZONE, group_of, group_origin, imported_zone, is_list_record, list_of, list_origin,
-    policy_zone, special_label,
+    IMPORTED_ZONE, POLICY_ZONE, group_of, group_origin, imported_zone, list_of, list_origin, policy_zone, special_label,
 };
 pub use references::{Holder, LateChanges, Reference};
 pub use refusal::{BlockingRefusal, SourceError};

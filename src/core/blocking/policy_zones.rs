@@ -10,8 +10,6 @@ pub const POLICY_ZONE: &str = "rpz.";
 /// The parent domains of the other policy zones.
 const LISTS: &str = "list.";
 const GROUPS: &str = "group.";
-/// The part of the policy zone with the sources of lists.
-const SOURCES: &str = "rpz-list.rpz.";
 
 /// [`POLICY_ZONE`] as a name.
 pub fn policy_zone() -> Name {
@@ -85,12 +83,6 @@ pub fn group_of(zone: &Name) -> Option<String> {
     label_in(zone, GROUPS)
 }
 
-/// Whether a name is the owner of a record with the source of a list, such as `ads.rpz-list.rpz.`.
-pub fn is_list_record(owner: &Name) -> bool {
-    let sources = SOURCES.parse().expect("a name");
-    owner.is_at_or_below(&sources) && *owner != sources
-}
-
 fn label_in(zone: &Name, domain: &str) -> Option<String> {
     let name = zone.to_string();
     let label = name.strip_suffix(domain)?.strip_suffix('.')?;
@@ -109,7 +101,5 @@ mod tests {
         for other in ["rpz.", "list.", "a.b.list.", "ads.example."] {
             assert_eq!((list_of(&name(other)), group_of(&name(other))), (None, None), "{other}");
         }
-        assert!(is_list_record(&name("ads.rpz-list.rpz.")));
-        assert!(!is_list_record(&name("ads.rpz-list.example.")) && !is_list_record(&name("rpz-list.rpz.")));
     }
 }

@@ -17,7 +17,8 @@ use super::subject::Subject;
 use crate::cluster_state::*;
 use crate::encryption::KeySealer;
 use crate::master::ZoneFile;
-use crate::tables::{Author, ChangeRefused, IgnoredRecord};
+use crate::migration::IgnoredRecord;
+use crate::tables::{Author, ChangeRefused};
 use crate::zone::{Change, Name, Zone, ZoneContent, ZoneSet, catalog_name};
 
 /// 2026-01-31T18:00:00Z
@@ -363,7 +364,7 @@ fn a_change_says_what_it_does_to_a_list() {
     assert_eq!(told(&mut decided, BlockingChange::RemoveList("ADS".to_owned())), "list ads removed\n");
     assert!(decided.refusal(BlockingChange::RemoveList("ads".to_owned())).starts_with("there is no list ads"));
     assert!(told(&mut decided, refresh(&[])).starts_with("Refreshing([])"));
-    assert_eq!(decided.snapshot().state().blocking().rows, crate::tables::PolicyRows::default(), "nothing is left");
+    assert_eq!(decided.snapshot().state().blocking().rows, crate::migration::PolicyRows::default(), "nothing is left");
 }
 
 #[test]
@@ -513,7 +514,9 @@ fn names_and_lists_count_in_some_hours_until_they_are_left_to_the_lists() {
     assert!(decided.refusal(block(&["/^x/"], hours)).contains("only names and lists can have hours"));
     let listed = |decided: &Decisions| -> Vec<Option<String>> {
         let zones = decided.snapshot();
-        listed_names(zones.get(&name(POLICY_ZONE)).expect("the zone")).map(|listed| listed.hours).collect()
+        listed_names(zones.get(&name(POLICY_ZONE)).expect("the zone"))
+            .map(|listed| Some(listed.schedule?.to_string()))
+            .collect()
     };
     assert_eq!(listed(&decided), [None, Some("from 20:00 to 07:00 on weekdays".to_owned())]);
     decided.make(names(RuleScope::Everybody, &["games.example"], None));

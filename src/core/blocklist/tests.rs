@@ -11,7 +11,7 @@ use crate::answer::{Policies, PolicyEffect, PolicyRule};
 use crate::blocking::{ListPurpose, POLICY_ZONE, answers_owner, disabled_owner, list_of};
 use crate::cluster_state::ClusterSnapshot;
 use crate::master::{ZoneFile, render};
-use crate::tables::PolicyRecord;
+use crate::migration::PolicyRecord;
 use crate::zone::rdata::txt;
 use crate::zone::{Name, RecordType, RrsetBuf, Zone, ZoneSet};
 

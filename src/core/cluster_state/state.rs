@@ -10,9 +10,10 @@ use crate::blocking::{
     Blocking, BlockingReader, ClientRules, GroupMember, POLICY_ZONE, PolicyZone, ZoneRules, policy_zone,
 };
 use crate::encryption::KeySealer;
+use crate::migration::IgnoredRecord;
 use crate::net::HardwareAddress;
 use crate::replica::following_zones;
-use crate::tables::{IgnoredRecord, ListedRow, Schema, Tables};
+use crate::tables::{ListedRow, Schema, Tables};
 use crate::zone::{Name, NameMap, PrivateZones, Zone, ZoneSet, catalog_name};
 
 /// The cluster's configuration, which all nodes share.

@@ -133,7 +133,7 @@ pub struct Lease {
     pub since_s: u64,
     /// When the node first read this lease. Of several for an address, the latest applies.
     pub granted_s: u64,
-    /// When it ends, in seconds since 1970. 0 if it has no end, or comes from release e8373fd.
+    /// When it ends, in seconds since 1970. 0 if it has no end, or is from before release 0.2.0.
     #[serde(rename = "_expires_s", default)]
     pub expires_s: u64,
 }

@@ -5,8 +5,8 @@ use super::{Command, CommandError, Declare, DirectEdit, Edit, Node, Part, Transa
 use crate::blocking::{BlockingChange, imported_zone, policy_zone};
 use crate::cluster_state::EntryChange;
 use crate::membership::CONVERSION_LEVEL;
+use crate::migration::{imported_names, screen_changes, screen_zone};
 use crate::replica::{ClientRequest, EditOrigin, EditSource};
-use crate::tables::{imported_names, screen_changes, screen_zone};
 use crate::zone::{Change, Name, Zone, catalog_name};
 
 /// The versions of the catalog, of `rpz` and of `imported`.

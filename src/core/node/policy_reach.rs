@@ -7,7 +7,8 @@ use crate::blocking::{
     BlockingChange, Group, Subscription, file_of, filter_url, group_origin, list_origin, policy_zone, zone_of_removed,
 };
 use crate::cluster_state::{ClusterChange, EntryChange};
-use crate::tables::{PolicyRecord, Tables};
+use crate::migration::PolicyRecord;
+use crate::tables::Tables;
 use crate::zone::{Change, Name, RecordType, Zone, rdata};
 
 /// See the module.

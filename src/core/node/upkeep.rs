@@ -8,8 +8,9 @@ use super::renames::Renames;
 use super::state::NodeState;
 use super::{Command, Edit, Part, Transaction};
 use crate::cluster_state::{EntryChange, EntryDraft};
+use crate::migration::{AliasNote, alias_conversions};
 use crate::rendezvous::choose_member;
-use crate::replica::{AliasNote, ClientRequest, EditSource, alias_conversions};
+use crate::replica::{ClientRequest, EditSource};
 use crate::tables::{Author, Tables};
 use crate::zone::{Zone, ZoneSet};
 

@@ -43,7 +43,7 @@ pub struct FigureSum {
     pub clients: TopCounts<AskingClient>,
     /// The upstreams by address.
     pub upstreams: BTreeMap<Arc<str>, UpstreamFigures>,
-    /// The use of the cache. It is stored and sent separately, because release e8373fd lacks it.
+    /// The use of the cache. It is stored and sent separately, because files from before release 0.2.0 lack it.
     #[serde(skip)]
     pub cache: CacheCounts,
 }
@@ -84,7 +84,7 @@ pub struct Traffic {
     pub queries: u64,
     /// The number of blocked queries.
     pub blocked: u64,
-    /// They are sent separately, because release e8373fd lacks them.
+    /// They are sent separately, as release 0.2.0 expects.
     #[serde(skip)]
     pub details: TrafficDetails,
 }

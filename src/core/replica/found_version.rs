@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    Cause, EditSource, HistoryError, HistoryPage, HistoryWalk, Unreachable, VersionHash, remove_former_alias_addresses,
-};
+use super::{Cause, EditSource, HistoryError, HistoryPage, HistoryWalk, Unreachable, VersionHash};
+use crate::migration::remove_former_alias_addresses;
 use crate::zone::{Rdata, RecordKey, RecordType, Zone, ZoneDelta, served_serial};
 
 /// The number of versions that a search remembers. One of them is probably a version that another member has served
@@ -125,7 +124,7 @@ fn search(
 }
 
 /// The records added by a change, without those that only have a new TTL.
-pub(super) fn added_by(delta: &ZoneDelta) -> impl Iterator<Item = RecordKey> {
+pub(crate) fn added_by(delta: &ZoneDelta) -> impl Iterator<Item = RecordKey> {
     let removed: BTreeSet<RecordKey> = delta.removed.iter().map(|record| record.key()).collect();
     delta.added.iter().map(|record| record.key()).filter(move |key| !removed.contains(key))
 }

@@ -9,8 +9,6 @@
 //! - Zones from the files of a node that did not know its cluster: `yielding`.
 //! - The additions and removals of a deployment: `declare` and `marks`.
 //! - Configuration changes in the history: `decided`.
-//! - Aliases that earlier releases stored: `legacy_aliases`.
-//! - The migration from earlier store formats: `format_3` and `source_format`.
 
 mod batch;
 mod catalog;
@@ -24,7 +22,6 @@ mod digest;
 mod edit;
 mod edit_error;
 
-mod format_3;
 mod found_version;
 #[cfg(test)]
 mod golden;
@@ -32,7 +29,6 @@ mod history;
 mod id;
 mod incarnations;
 mod inspect;
-mod legacy_aliases;
 mod list_versions;
 mod listing;
 mod log;
@@ -91,16 +87,13 @@ pub(crate) use catalog::{change_catalog_notes, zone_label};
 pub use change::{ChangeKey, TAKEN_OVER, change_key};
 pub use change_kind::ChangeKind;
 pub use copied_set::keep_changed_copies;
-pub use format_3::Converted;
+pub(crate) use found_version::added_by;
 pub use found_version::{FoundVersion, MissingVersion, VersionName, find_version};
 pub use history::{
     Authorship, Cause, HistoryEntry, HistoryError, HistoryHead, HistoryPage, HistoryQuery, HistoryWalk, Unreachable,
 };
 pub use id::{ActorId, Digest, Dot, Hlc, IncarnationId, Stamp};
 pub use inspect::{ShadowRule, Shadowed, Standing, UnservedRecords};
-pub use legacy_aliases::{
-    AliasNote, alias_conversions, remove_former_alias_addresses, without_alias_addresses, written_zones,
-};
 pub use marks::signing_plans;
 pub use notes::{ZoneNote, change_notes, has_notes, is_note, rrset_notes, zone_notes};
 pub use packed::{is_added_since, is_bound_to_declaration, is_declared};
@@ -118,6 +111,7 @@ pub use stage::{Author, DropRefused, StageError, Staged, StagedGroup};
 pub use state::{ApplyError, ZoneState};
 pub use statements::StatedRrset;
 pub use stranded::StrandedUpdates;
+pub(crate) use transfer::convert as convert_chunk;
 pub use transfer::{StateChunks, StateDecoder, StateError};
 pub use version_patch::{MalformedPatch, VersionPatch};
 pub use version_vector::VersionVector;

@@ -25,7 +25,7 @@ pub struct EditSource {
     pub note: String,
     /// Identifies the client's request, so that a repeated one is not executed twice.
     pub request: Option<ClientRequest>,
-    /// Whether the edit has the format of release e8373fd, which lacks the kind. The node that accepts the edit decides.
+    /// Whether the edit is encoded without its kind. The node that accepts the edit decides.
     pub is_legacy: bool,
 }
 

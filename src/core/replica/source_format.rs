@@ -1,11 +1,9 @@
-//! The encoding of an [`EditSource`], and the migration of those without a kind.
-//!
-//! Up to release e8373fd, only the note showed the kind of a change. Batches are immutable and old nodes relay them, so each keeps
-//! the format that it was made in. No other module derives anything from a note.
+//! The encoding of an [`EditSource`], with or without a kind. Batches are immutable, so each keeps the encoding that it was made in.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{ChangeKind, ClientRequest, EditOrigin, EditSource, MAX_SOURCE_TEXT};
+use crate::migration::kind_from_note;
 
 /// The variants of [`EditOrigin`] in their order, and the one of cluster level 8.
 #[derive(Serialize, Deserialize)]
@@ -40,7 +38,7 @@ impl<'de> Deserialize<'de> for EditSource {
             StoredOrigin::Transfer => (EditOrigin::Transfer, None),
             StoredOrigin::WithKind(origin, kind) => (origin, Some(kind)),
         };
-        let kind = stored_kind.unwrap_or_else(|| legacy_kind(origin, &who, &note));
+        let kind = stored_kind.unwrap_or_else(|| kind_from_note(origin, &who, &note));
         Ok(EditSource { origin, kind, who, node, note, request, is_legacy: stored_kind.is_none() })
     }
 }
@@ -50,26 +48,8 @@ impl EditSource {
     pub(super) fn bounded(&self) -> EditSource {
         let cut = |text: &String| text[..text.floor_char_boundary(MAX_SOURCE_TEXT)].to_owned();
         let [who, node, note] = [&self.who, &self.node, &self.note].map(cut);
-        let kind = if self.is_legacy { legacy_kind(self.origin, &who, &note) } else { self.kind };
+        let kind = if self.is_legacy { kind_from_note(self.origin, &who, &note) } else { self.kind };
         EditSource { kind, who, node, note, request: self.request.clone(), ..*self }
-    }
-}
-
-/// The kind of a change that was stored without one.
-fn legacy_kind(origin: EditOrigin, who: &str, note: &str) -> ChangeKind {
-    let begins = |prefixes: &[&str]| prefixes.iter().any(|prefix| note.starts_with(prefix));
-    match origin {
-        EditOrigin::System if note == "observation" => ChangeKind::Observation,
-        EditOrigin::System if begins(&["addresses of "]) => ChangeKind::LegacyAlias,
-        EditOrigin::System if note == "aliases of the adopted zone follow their targets" => ChangeKind::AdoptedAliases,
-        // The nodes' own DNSSEC steps have no author.
-        EditOrigin::System if who.is_empty() || !begins(&["signed", "not signed any more"]) => ChangeKind::Automatic,
-        EditOrigin::System if note.ends_with("taken over") => ChangeKind::DnssecTakeover,
-        EditOrigin::System => ChangeKind::Dnssec,
-        EditOrigin::Transfer => ChangeKind::Automatic,
-        EditOrigin::Api if begins(&["taken back: ", "made again: "]) => ChangeKind::Undo,
-        EditOrigin::Api if begins(&["undo of serial ", "rollback to serial "]) => ChangeKind::Rollback,
-        EditOrigin::Api | EditOrigin::File | EditOrigin::Update => ChangeKind::User,
     }
 }
 

@@ -211,7 +211,7 @@ fn read_header(header: TransferHeader) -> Result<Begun, StateError> {
 
 /// Gives every write in a chunk another time, and removes records of the reserved type, whose owners are added to
 /// `removed`.
-pub(super) fn convert(bytes: &[u8], time: fn(Hlc) -> Hlc, removed: &mut BTreeSet<Name>) -> Result<Vec<u8>, StateError> {
+pub(crate) fn convert(bytes: &[u8], time: fn(Hlc) -> Hlc, removed: &mut BTreeSet<Name>) -> Result<Vec<u8>, StateError> {
     let mut chunk: Chunk = unpack(bytes)?;
     if let Some(header) = &mut chunk.header {
         header.soa.convert(time);

@@ -11,16 +11,16 @@ use data_encoding::{BASE64_NOPAD, HEXLOWER};
 use serde::{Deserialize, Serialize};
 
 use super::kind::{Kind, Role, Schema, Secrecy};
-use super::migration;
 use crate::codec;
 use crate::encryption::{KeySealer, without_credentials};
+use crate::migration;
 use crate::settings::SettingChange;
 use crate::zone::{Name, Rdata, Record, RecordKey, RecordType, catalog_name, wire_parent};
 
 /// In the range for private use (RFC 6895 §3.1).
 const CELL: RecordType = RecordType(65_400);
 /// The field whose cell says that a row exists, or that it was removed.
-pub(super) const PRESENCE: &str = "";
+pub(crate) const PRESENCE: &str = "";
 /// The most bytes of a name in an [`Author`].
 const MAX_NAME: usize = 128;
 
@@ -47,34 +47,34 @@ impl Author {
 
 /// The place of a value in a row. Concurrent writes leave several cells in one register.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Register {
+pub(crate) struct Register {
     pub(super) instance: String,
-    pub(super) field: String,
+    pub(crate) field: String,
     /// The element in JSON, if the field is a list.
     pub(super) element: Option<String>,
 }
 
 impl Register {
-    pub(super) fn new(instance: &str, field: &str, element: Option<String>) -> Register {
+    pub(crate) fn new(instance: &str, field: &str, element: Option<String>) -> Register {
         Register { instance: instance.to_owned(), field: field.to_owned(), element }
     }
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Cell {
-    pub(super) register: Register,
+pub(crate) struct Cell {
+    pub(crate) register: Register,
     /// The value in JSON, or the position of an element. `None` is a tombstone.
-    pub(super) value: Option<String>,
-    pub(super) author: Author,
+    pub(crate) value: Option<String>,
+    pub(crate) author: Author,
     /// The values that this cell overrides although its batch has not removed them. An entry for its own value means that its
     /// author has restored that value in spite of the entry.
-    pub(super) overrides: Vec<Override>,
+    pub(crate) overrides: Vec<Override>,
     /// Whether the cell is translated from an old form.
     #[serde(skip)]
-    pub(super) is_old: bool,
+    pub(crate) is_old: bool,
     /// The digest of that old form, if it is a single record.
     #[serde(skip)]
-    pub(super) old_record: [u8; 8],
+    pub(crate) old_record: [u8; 8],
 }
 
 /// The digests of a value and of the author of the change that replaced it.
@@ -102,12 +102,12 @@ pub(super) enum Unreadable {
 }
 
 impl Cell {
-    pub(super) fn digest(&self) -> [u8; 8] {
+    pub(crate) fn digest(&self) -> [u8; 8] {
         digest(&self.value)
     }
 
     /// Whether the cell only repeats a value from the zone `rpz`. Nodes can copy a row concurrently, so every change wins over it.
-    pub(super) fn is_copy(&self) -> bool {
+    pub(crate) fn is_copy(&self) -> bool {
         !self.is_old && self.author.node.is_empty()
     }
 
@@ -122,7 +122,7 @@ impl Cell {
     }
 
     /// The stored form, which is the same on all nodes. `None` if it should be sealed, and the cluster has no key.
-    pub(super) fn encode(&self, schema: &Schema, key: &str, sealer: Option<&KeySealer>) -> Option<RecordKey> {
+    pub(crate) fn encode(&self, schema: &Schema, key: &str, sealer: Option<&KeySealer>) -> Option<RecordKey> {
         let plain = codec::encode(self);
         let (format, body) = match sealer {
             Some(sealer) => (SEALED, sealer.seal_text(&BASE64_NOPAD.encode(&plain))?.into_bytes()),
@@ -150,7 +150,7 @@ impl Cell {
     }
 }
 
-pub(super) fn digest(value: &impl Serialize) -> [u8; 8] {
+pub(crate) fn digest(value: &impl Serialize) -> [u8; 8] {
     *blake3::hash(&codec::encode(value)).as_bytes().first_chunk().expect("32 bytes have 8")
 }
 
@@ -158,7 +158,7 @@ fn envelope(record: &RecordKey) -> Option<Envelope> {
     codec::decode(record.rdata.as_wire()).ok().filter(|_| is_cell(record))
 }
 
-pub(super) fn is_cell(record: &RecordKey) -> bool {
+pub(crate) fn is_cell(record: &RecordKey) -> bool {
     record.rtype == CELL
 }
 
@@ -176,7 +176,7 @@ pub(super) fn table_at(owner: &[u8]) -> Option<&str> {
 pub(super) fn places(record: &RecordKey, sealer: &KeySealer) -> Vec<(&'static Schema, String)> {
     match table_at(record.owner.as_wire()) {
         Some(table) => Schema::named(table).zip(envelope(record).map(|it| it.key)).into_iter().collect(),
-        None => migration::places(record, sealer),
+        None => migration::catalog::places(record, sealer),
     }
 }
 
@@ -184,7 +184,7 @@ pub(super) fn places(record: &RecordKey, sealer: &KeySealer) -> Vec<(&'static Sc
 pub fn is_logged(owner: &[u8]) -> bool {
     match table_at(owner) {
         Some(table) => Schema::named(table).is_none_or(|schema| schema.role != Role::Internal),
-        None => migration::schema_at(owner).is_some_and(|schema| schema.role != Role::Internal),
+        None => migration::catalog::schema_at(owner).is_some_and(|schema| schema.role != Role::Internal),
     }
 }
 

@@ -8,12 +8,12 @@ use serde_json::Value;
 use super::cell::{Author, Cell, Unreadable, is_sealed};
 use super::kind::{Fields, InvalidRow, Kind, Secrecy, from_fields, to_fields};
 use super::merge::Image;
-use super::migration;
 use super::slot::{Decoded, Trouble};
 use super::slot_edit::SlotEdit;
 use super::store::{RowId, Tables};
 use super::undo::RowDelta;
 use crate::access::CredentialId;
+use crate::migration;
 use crate::zone::{Change, Record, RecordKey};
 
 /// The most bytes of a stored cell, which is rdata.
@@ -120,8 +120,8 @@ impl fmt::Debug for RowChange {
 #[derive(Debug)]
 pub struct TableDraft {
     before: Tables,
-    pub(super) tables: Tables,
-    pub(super) author: Author,
+    pub(crate) tables: Tables,
+    pub(crate) author: Author,
     changed: BTreeSet<RowId>,
     delta: RowDelta,
     /// The authors of re-encrypted records in old forms.
@@ -212,8 +212,10 @@ impl TableDraft {
                 pairs.extend(old.cloned().zip(cell.encode(id.schema(), &id.key, Some(&tables.sealer))));
             }
             for old in decoded.old {
-                if let Some((_, new)) = migration::resealed(old, &tables.sealer).filter(|(own, _)| *own == trouble) {
-                    self.kept_authors.insert(new.clone(), migration::author_of(old, tables.context()));
+                if let Some((_, new)) =
+                    migration::catalog::resealed(old, &tables.sealer).filter(|(own, _)| *own == trouble)
+                {
+                    self.kept_authors.insert(new.clone(), migration::catalog::author_of(old, tables.context()));
                     pairs.push((old.clone(), new));
                 }
             }
@@ -237,7 +239,7 @@ impl TableDraft {
         }
     }
 
-    pub(super) fn edit(&mut self, removed: &[RecordKey], added: &[RecordKey]) {
+    pub(crate) fn edit(&mut self, removed: &[RecordKey], added: &[RecordKey]) {
         self.changed.extend(self.tables.apply(removed, added));
         self.delta.record(removed.to_vec(), added.to_vec());
     }
@@ -256,7 +258,7 @@ impl TableDraft {
     pub fn finish(self) -> Vec<Change> {
         let RowDelta { mut removed, mut added } = self.delta;
         let author = |record: &RecordKey| self.kept_authors.get(record).unwrap_or(&self.author);
-        let (old_notes, new_notes) = migration::author_notes(&removed, &added, author, self.before.context());
+        let (old_notes, new_notes) = migration::catalog::author_notes(&removed, &added, author, self.before.context());
         removed.extend(old_notes);
         added.extend(new_notes);
         let add = |RecordKey { owner, rtype, rdata }| Change::Add(Record { owner, rtype, ttl: 0, rdata });

@@ -12,7 +12,7 @@ use crate::users::InvalidUserName;
 use crate::zone::Name;
 
 /// The fields of a row, as its type serializes them.
-pub(super) type Fields = serde_json::Map<String, Value>;
+pub(crate) type Fields = serde_json::Map<String, Value>;
 
 /// A kind of configuration. A value is one row of its table, and serializes to an object with the declared fields.
 pub trait Kind: Serialize + DeserializeOwned + Clone + Send + Sync + 'static {
@@ -122,8 +122,8 @@ pub enum Permission {
 /// A field of a row.
 #[derive(Clone, Copy, Debug)]
 pub struct Field {
-    pub(super) name: &'static str,
-    pub(super) merge: Merge,
+    pub(crate) name: &'static str,
+    pub(crate) merge: Merge,
     pub(super) secrecy: Secrecy,
     pub(super) is_listed: bool,
     pub(super) is_flag: bool,
@@ -131,7 +131,7 @@ pub struct Field {
 
 /// How concurrent values of a field merge.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Merge {
+pub(crate) enum Merge {
     Latest,
     Highest,
     Lowest(fn(&Value, &Value) -> Option<Value>),
@@ -233,7 +233,7 @@ pub struct Schema {
     /// See [`Kind::CHANGED_BY`].
     pub changed_by: Permission,
     pub(super) has_conflicts: bool,
-    pub(super) fields: &'static [Field],
+    pub(crate) fields: &'static [Field],
     pub(super) read: fn(&Fields) -> Option<Arc<dyn AnyRow>>,
     pub(super) describe: fn(Option<&Fields>, Option<&Fields>) -> String,
 }
@@ -256,7 +256,7 @@ impl Schema {
     }
 
     /// The schema of a table, unless only a later release knows it.
-    pub(super) fn named(table: &str) -> Option<&'static Schema> {
+    pub(crate) fn named(table: &str) -> Option<&'static Schema> {
         super::registry::SCHEMAS.iter().find(|schema| schema.table == table)
     }
 
@@ -270,7 +270,7 @@ impl Schema {
     }
 
     /// Whether the table is a part of the blocking configuration.
-    pub(super) fn is_policy(&self) -> bool {
+    pub(crate) fn is_policy(&self) -> bool {
         self.changed_by == Permission::EditPolicy
     }
 
@@ -280,13 +280,13 @@ impl Schema {
     }
 }
 
-pub(super) fn to_fields<K: Kind>(row: &K) -> Fields {
+pub(crate) fn to_fields<K: Kind>(row: &K) -> Fields {
     match serde_json::to_value(row) {
         Ok(Value::Object(fields)) => fields,
         _ => unreachable!("a kind serializes to an object"),
     }
 }
 
-pub(super) fn from_fields<K: Kind>(fields: &Fields) -> Option<K> {
+pub(crate) fn from_fields<K: Kind>(fields: &Fields) -> Option<K> {
     K::deserialize(fields).ok()
 }

@@ -8,12 +8,12 @@ use serde_json::Value;
 
 use super::cell::{Author, Cell, places, table_at};
 use super::kind::{Field, Fields, Kind, Schema, Secrecy};
-use super::migration::policy::PolicyRows;
 use super::store::Tables;
 use super::undo::rows_in;
 use crate::blocking::GroupMember;
 use crate::devices::Device;
 use crate::encryption::shown_url;
+use crate::migration::PolicyRows;
 use crate::zone::RecordKey;
 
 /// A row of the cluster's configuration.

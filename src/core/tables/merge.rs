@@ -12,9 +12,9 @@ use super::kind::{Field, Fields, Merge, Schema};
 
 /// A row, before it is typed.
 #[derive(Clone, Debug)]
-pub(super) struct Image {
+pub(crate) struct Image {
     pub(super) instance: String,
-    pub(super) fields: Fields,
+    pub(crate) fields: Fields,
     pub(super) author: Author,
     pub(super) overruled: Vec<Overruled>,
 }
@@ -32,7 +32,7 @@ pub struct Overruled {
 type RegisterKey<'c> = (&'c str, &'c str, Option<&'c str>);
 
 /// The cells of one key.
-pub(super) struct Registers<'c> {
+pub(crate) struct Registers<'c> {
     schema: &'c Schema,
     /// In the order of the cells. Sorting them would be the largest cost of a change of a long list.
     registers: Vec<(RegisterKey<'c>, Vec<&'c Cell>)>,
@@ -40,7 +40,7 @@ pub(super) struct Registers<'c> {
 }
 
 impl<'c> Registers<'c> {
-    pub(super) fn new(schema: &'c Schema, all: impl IntoIterator<Item = &'c Cell> + Clone) -> Registers<'c> {
+    pub(crate) fn new(schema: &'c Schema, all: impl IntoIterator<Item = &'c Cell> + Clone) -> Registers<'c> {
         let presence = all.clone().into_iter().filter(|cell| cell.register.field == PRESENCE);
         let instances: BTreeSet<&str> = presence.map(|cell| cell.register.instance.as_str()).collect();
         let (mut registers, mut positions) = (Vec::<(_, Vec<_>)>::new(), HashMap::new());
@@ -72,7 +72,7 @@ impl<'c> Registers<'c> {
 
     /// The digest by which a cell is overridden. An old node writes all fields with each change, also for another account with
     /// the same name. So a permission overrides only the very record that its author saw.
-    pub(super) fn digest(&self, cell: &Cell) -> [u8; 8] {
+    pub(crate) fn digest(&self, cell: &Cell) -> [u8; 8] {
         let is_permission =
             self.schema.field(&cell.register.field).is_some_and(|it| matches!(it.merge, Merge::Lowest(_)));
         if is_permission { digest(&(&cell.value, cell.old_record)) } else { cell.digest() }
@@ -139,7 +139,7 @@ impl<'c> Registers<'c> {
     ///
     /// An unknown field may restrict a row, such as an expiry date. So the row does not apply, unless the name of the field
     /// begins with `_`.
-    pub(super) fn rows(&self) -> Vec<Option<Image>> {
+    pub(crate) fn rows(&self) -> Vec<Option<Image>> {
         let instances = self.instances();
         let is_unknown =
             |field: &str| field != PRESENCE && !field.starts_with('_') && self.schema.field(field).is_none();

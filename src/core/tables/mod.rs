@@ -17,21 +17,19 @@
 //! ordered_set  a list during a series of changes
 //! undo         the inverse of a change in the history
 //! listing      the rows of any table, without secrets
-//! migration    the forms of earlier releases: records of the catalog, and of the zones `rpz` and `imported`
 //! ```
 
-mod cell;
+pub(crate) mod cell;
 mod changed_rows;
 mod draft;
-mod kind;
+pub(crate) mod kind;
 mod kinds;
 mod listing;
-mod merge;
-mod migration;
-mod order;
+pub(crate) mod merge;
+pub(crate) mod order;
 mod ordered_set;
 mod set;
-mod slot;
+pub(crate) mod slot;
 mod slot_edit;
 mod store;
 mod undo;
@@ -44,8 +42,6 @@ pub use kinds::{ClusterLevel, DeletedZone, Deletion, Irreversible, MissedChange,
 
 pub use listing::ListedRow;
 pub use merge::Overruled;
-pub use migration::policy::{IgnoredRecord, PolicyKind, PolicyRecord, PolicyRecords, PolicyRows, PolicyWriter};
-pub use migration::{has_old_forms, imported_names, is_local_data, screen_changes, screen_zone, with_old_forms_of};
 pub(crate) use order::longest_sorted;
 pub use ordered_set::OrderedSet;
 pub use refusal::ChangeRefused;
@@ -54,6 +50,6 @@ pub use store::{RowId, Tables};
 pub use undo::{Reversal, RowDelta};
 
 mod refusal;
-mod registry;
+pub(crate) mod registry;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

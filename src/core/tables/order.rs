@@ -1,7 +1,7 @@
 //! Positions of list elements. They have gaps, so an insertion or a move writes only the element that it concerns.
 
 /// The distance between elements that are appended. It has room for 32 insertions at the same place.
-pub(super) const GAP: i64 = 1 << 32;
+pub(crate) const GAP: i64 = 1 << 32;
 
 /// The positions for a list, given the present position of each element that it already has.
 pub(super) fn positions(present: &[Option<i64>]) -> Vec<i64> {

@@ -14,7 +14,7 @@ use crate::users::{Logout, Token, User};
 use crate::validation_policy::{AcceptedUpstream, InheritedExemptions, NegativeAnchor, SigningUpstream};
 use crate::view::View;
 
-pub(super) static SCHEMAS: &[Schema] = &[
+pub(crate) static SCHEMAS: &[Schema] = &[
     Schema::of::<AddressKind>(),
     Schema::of::<CatalogZone>(),
     Schema::of::<ClusterLevel>(),

@@ -8,10 +8,10 @@ use std::sync::Arc;
 use super::cell::{Author, Cell, Unreadable, is_cell, is_sealed};
 use super::kind::{AnyRow, Kind, Role, Schema, Secrecy};
 use super::merge::{Image, Overruled, Registers};
-use super::migration;
 use crate::access::CredentialId;
 use crate::codec;
 use crate::encryption::KeySealer;
+use crate::migration;
 use crate::zone::{RecordKey, Zone};
 
 /// A row with its origin.
@@ -69,9 +69,9 @@ impl StoredRow {
 
 /// The records of a key, decoded.
 #[derive(Default)]
-pub(super) struct Decoded<'r> {
+pub(crate) struct Decoded<'r> {
     /// The cells, each with its record. Those that are translated from old forms have none.
-    pub(super) cells: Vec<(Cell, Option<&'r RecordKey>)>,
+    pub(crate) cells: Vec<(Cell, Option<&'r RecordKey>)>,
     /// The records in old forms that can be decrypted.
     pub(super) old: Vec<&'r RecordKey>,
     pub(super) unreadable: Vec<(Unreadable, &'r RecordKey)>,
@@ -79,24 +79,26 @@ pub(super) struct Decoded<'r> {
 
 /// The context for decoding records.
 #[derive(Clone, Copy)]
-pub(super) struct Context<'a> {
-    pub(super) sealer: &'a KeySealer,
+pub(crate) struct Context<'a> {
+    pub(crate) sealer: &'a KeySealer,
     /// Has the authors of old forms.
-    pub(super) catalog: Option<&'a Zone>,
+    pub(crate) catalog: Option<&'a Zone>,
 }
 
 impl<'r> Decoded<'r> {
-    pub(super) fn new(schema: &Schema, records: impl IntoIterator<Item = &'r RecordKey>, context: Context<'_>) -> Self {
+    pub(crate) fn new(schema: &Schema, records: impl IntoIterator<Item = &'r RecordKey>, context: Context<'_>) -> Self {
         let mut decoded = Decoded::default();
         for record in records {
             match is_cell(record).then(|| Cell::decode(record, context.sealer)) {
                 Some(Ok(cell)) => decoded.cells.push((cell, Some(record))),
                 Some(Err(why)) => decoded.unreadable.push((why, record)),
-                None if migration::plain(record, context.sealer).is_some() => decoded.old.push(record),
+                None if migration::catalog::plain(record, context.sealer).is_some() => decoded.old.push(record),
                 None => decoded.unreadable.push((Unreadable::Locked, record)),
             }
         }
-        decoded.cells.extend(migration::cells(schema, &decoded.old, context).into_iter().map(|cell| (cell, None)));
+        decoded
+            .cells
+            .extend(migration::catalog::cells(schema, &decoded.old, context).into_iter().map(|cell| (cell, None)));
         decoded
     }
 
@@ -109,7 +111,7 @@ impl<'r> Decoded<'r> {
     }
 
     /// The rows, and `None` for each that this release cannot read.
-    pub(super) fn images(&self, schema: &Schema) -> Vec<Option<Image>> {
+    pub(crate) fn images(&self, schema: &Schema) -> Vec<Option<Image>> {
         if self.has(Unreadable::Later) { vec![None] } else { self.registers(schema).rows() }
     }
 
@@ -136,7 +138,7 @@ pub(super) struct Slot {
 }
 
 impl Slot {
-    pub(super) fn new(schema: &Schema, key: &str, records: BTreeSet<RecordKey>, context: Context<'_>) -> Slot {
+    pub(crate) fn new(schema: &Schema, key: &str, records: BTreeSet<RecordKey>, context: Context<'_>) -> Slot {
         let decoded = Decoded::new(schema, &records, context);
         let (mut rows, mut troubles) = (Vec::new(), sealing_troubles(schema, key, &decoded, context.sealer));
         let images = decoded.images(schema);
@@ -170,7 +172,7 @@ fn sealing_troubles(schema: &Schema, key: &str, decoded: &Decoded<'_>, sealer: &
         }
         (cell.encode(schema, key, Some(sealer)).as_ref() != Some(record)).then_some(Trouble::OldKey)
     };
-    let of_old = decoded.old.iter().filter_map(|record| Some(migration::resealed(record, sealer)?.0));
+    let of_old = decoded.old.iter().filter_map(|record| Some(migration::catalog::resealed(record, sealer)?.0));
     let locked = decoded.has(Unreadable::Locked).then_some(Trouble::Locked);
     decoded.cells.iter().filter_map(of_cell).chain(of_old).chain(locked).collect()
 }

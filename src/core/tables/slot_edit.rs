@@ -8,9 +8,10 @@ use serde_json::Value;
 use super::cell::{Author, Cell, Override, PRESENCE, Register, digest};
 use super::kind::{Fields, Merge, Schema};
 use super::merge::Registers;
+use super::order;
 use super::ordered_set::OrderedSet;
 use super::slot::Decoded;
-use super::{migration, order};
+use crate::migration;
 use crate::zone::RecordKey;
 
 /// The most earlier values that a cell overrides. A password stays revoked through this many changes in one partition.
@@ -29,7 +30,7 @@ pub(super) struct SlotEdit<'d> {
 }
 
 impl<'d> SlotEdit<'d> {
-    pub(super) fn new(schema: &'d Schema, decoded: &'d Decoded<'d>, author: &Author) -> SlotEdit<'d> {
+    pub(crate) fn new(schema: &'d Schema, decoded: &'d Decoded<'d>, author: &Author) -> SlotEdit<'d> {
         // A clock that is behind does not make this an earlier change.
         let latest_ms = decoded.cells.iter().map(|(cell, _)| cell.author.at_ms).max().unwrap_or(0);
         let author = Author { at_ms: author.at_ms.max(latest_ms.saturating_add(1)), ..author.clone() };
@@ -128,7 +129,7 @@ impl<'d> SlotEdit<'d> {
 
     pub(super) fn remove_all(&mut self) {
         self.remove_except(None);
-        if self.schema.role.is_configuration() && migration::lacks_instances(self.schema) {
+        if self.schema.role.is_configuration() && migration::catalog::lacks_instances(self.schema) {
             self.bury("");
         }
     }

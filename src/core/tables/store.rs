@@ -9,10 +9,10 @@ use rpds::{RedBlackTreeMapSync as Map, RedBlackTreeSetSync as Set};
 
 use super::cell::{PRESENCE, places, table_at};
 use super::kind::{Kind, Schema};
-use super::migration;
 use super::slot::{Context, Decoded, Row, Slot, StoredRow, Trouble};
 use crate::access::CredentialId;
 use crate::encryption::KeySealer;
+use crate::migration;
 use crate::zone::{NameEntry, Rdata, RecordKey, Zone};
 
 /// A table and a key in it.
@@ -45,7 +45,7 @@ impl fmt::Display for RowId {
 /// See the module.
 #[derive(Clone, Default)]
 pub struct Tables {
-    pub(super) sealer: Arc<KeySealer>,
+    pub(crate) sealer: Arc<KeySealer>,
     /// The generation of the sealer with which the cells were decrypted.
     generation: u64,
     catalog: Option<Arc<Zone>>,
@@ -86,14 +86,16 @@ impl Tables {
                 let mut notes = BTreeSet::new();
                 for (old, new) in before.differing(after) {
                     notes.extend(
-                        old.or(new).filter(|entry| migration::is_author_note(entry.owner())).map(NameEntry::name),
+                        old.or(new)
+                            .filter(|entry| migration::catalog::is_author_note(entry.owner()))
+                            .map(NameEntry::name),
                     );
                     let [old, new] =
                         [old, new].map(|entry| entry.into_iter().flat_map(records).collect::<BTreeSet<_>>());
                     removed.extend(old.difference(&new).cloned());
                     added.extend(new.difference(&old).cloned());
                 }
-                added.extend(migration::with_notes(after, &notes));
+                added.extend(migration::catalog::with_notes(after, &notes));
             }
             (None, Some(after)) => added.extend(after.iter().flat_map(records)),
             (_, None) => {}
@@ -280,7 +282,7 @@ impl Tables {
         rows.filter_map(|row| row.credential).filter(|id| !later.has_credential(id)).collect()
     }
 
-    pub(super) fn ids(&self) -> impl Iterator<Item = RowId> {
+    pub(crate) fn ids(&self) -> impl Iterator<Item = RowId> {
         self.slots.iter().flat_map(|(table, slots)| slots.keys().map(|key| RowId { table, key: key.clone() }))
     }
 
@@ -315,18 +317,18 @@ impl Tables {
         self.slots.get(id.table)?.get(&id.key).map(|slot| &**slot)
     }
 
-    pub(super) fn records(&self, id: &RowId) -> impl Iterator<Item = &RecordKey> + use<'_> {
+    pub(crate) fn records(&self, id: &RowId) -> impl Iterator<Item = &RecordKey> + use<'_> {
         self.slot(id).into_iter().flat_map(|slot| &slot.records)
     }
 
-    pub(super) fn context(&self) -> Context<'_> {
+    pub(crate) fn context(&self) -> Context<'_> {
         Context { sealer: &self.sealer, catalog: self.catalog.as_deref() }
     }
 }
 
 /// The records at a name of the catalog, if they belong to a table.
 fn records(entry: NameEntry<'_>) -> impl Iterator<Item = RecordKey> {
-    let is_ours = table_at(entry.owner()).is_some() || migration::schema_at(entry.owner()).is_some();
+    let is_ours = table_at(entry.owner()).is_some() || migration::catalog::schema_at(entry.owner()).is_some();
     entry.rrsets().filter(move |_| is_ours).flat_map(move |rrset| {
         let owner = entry.name();
         rrset.rdatas().map(move |rdata| RecordKey {

@@ -2,7 +2,7 @@
 
 use crate::answer::{PolicyEffect, PolicyRule};
 use crate::blocking::{Blocklist, POLICY_ZONE, group_of, list_of};
-use crate::tables::IgnoredRecord;
+use crate::migration::IgnoredRecord;
 use crate::zone::Name;
 
 /// Adds the remedy to the reason why a record has no effect.

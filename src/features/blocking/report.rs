@@ -23,17 +23,14 @@ use crate::cluster::versions;
 use crate::encryption::{is_sealed_url, shown_url, without_credentials};
 use crate::features::local::answered_owner;
 use crate::host::wall_ms;
-use crate::tables::IgnoredRecord;
+use crate::migration::IgnoredRecord;
 use crate::transaction::pauses_message;
 use crate::zone::Name;
 
 /// The blocking configuration, without the names.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct BlockingReport {
-    /// The active pauses, one per line, or a sentence that there are none.
-    pub pauses: String,
-    /// The same pauses as data.
-    #[serde(default)]
+    /// The active pauses.
     pub active_pauses: Vec<PauseReport>,
     /// The groups of clients.
     pub groups: Vec<GroupReport>,
@@ -56,9 +53,6 @@ pub struct DeviceRuleReport {
     /// Whether the rule allows the name instead of blocking it.
     pub allow: bool,
     /// Its schedule. `null` if always.
-    pub hours: Option<String>,
-    /// The schedule as data.
-    #[serde(default)]
     pub schedule: Option<Schedule>,
     /// The local name that is answered despite this block rule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -98,6 +92,13 @@ impl PauseReport {
         };
         blocking.active_pauses(now_s).map(report).collect()
     }
+
+    /// One line for each pause, with how to end it.
+    pub(crate) fn message(pauses: &[PauseReport]) -> String {
+        pauses_message(pauses.iter().map(|pause| {
+            (pause.group.as_deref().or(pause.ungrouped.then_some(Pause::UNGROUPED)), pause.until_ms / 1000)
+        }))
+    }
 }
 
 /// A group of clients.
@@ -135,11 +136,7 @@ pub struct ListReport {
     pub read: Option<String>,
     /// The groups that it applies to. Empty means all clients.
     pub groups: Vec<String>,
-    /// Its schedule, such as `from 20:00 to 07:00 on weekdays`. `null` if always.
-    #[serde(default)]
-    pub hours: Option<String>,
-    /// The schedule as data.
-    #[serde(default)]
+    /// Its schedule. `null` if always.
     pub schedule: Option<Schedule>,
     /// Whether the list applies and is refreshed.
     #[serde(default = "yes")]
@@ -206,7 +203,6 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Result<Json<
             rules: rules.or_else(|| counts.get(&list.name).copied()),
             read: state.and_then(|state| state.read.clone()),
             groups: list.groups.clone(),
-            hours: list.hours.map(|hours| hours.to_string()),
             schedule: list.hours.map(Hours::to_schedule),
             enabled: !list.is_off,
             filter: filter_of(list).map(str::to_owned),
@@ -220,7 +216,6 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Result<Json<
         device: rule.client.short_text(),
         name: rule.subject.to_text(),
         allow: rule.is_allowed,
-        hours: rule.hours.map(|hours| hours.to_string()),
         schedule: rule.hours.map(Hours::to_schedule),
         local_name: match &rule.subject {
             Subject::Domain(name) if !rule.is_allowed => answered_owner(&zones, &local, name),
@@ -230,7 +225,6 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Result<Json<
     device_rules.sort();
     Ok(Json(BlockingReport {
         device_rules,
-        pauses: pauses_message(blocking.active_pauses(now_s)),
         active_pauses: PauseReport::all(blocking, now_s),
         groups: groups.collect(),
         lists: lists.collect(),

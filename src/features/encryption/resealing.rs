@@ -9,6 +9,7 @@ use crate::blocking::{POLICY_ZONE, policy_zone};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
+use crate::migration::seal_lists;
 use crate::node::{Command, Edit};
 use crate::replica::EditSource;
 use crate::tables::Trouble;
@@ -69,7 +70,7 @@ impl SealUrlsJob {
         let (sealer, mut scanned) = (&self.urls.sealer, self.scanned.lock());
         let input = (policy.version(), sealer.generation());
         scanned.take_if(|(known, _)| *known != input);
-        scanned.get_or_insert_with(|| (input, !sealer.seal_lists(policy, false).is_empty())).1
+        scanned.get_or_insert_with(|| (input, !seal_lists(sealer, policy, false).is_empty())).1
     }
 }
 
@@ -104,7 +105,7 @@ impl Job for SealUrlsJob {
             UrlStore::Tables => Some(reseal(Trouble::Unsealed, NOTE)),
             UrlStore::PolicyZone => {
                 let (zones, zone) = (Arc::clone(&cluster.zones.load()), policy_zone());
-                let changes = zones.get(&zone).map(|policy| sealer.seal_lists(policy, false));
+                let changes = zones.get(&zone).map(|policy| seal_lists(sealer, policy, false));
                 let changes = changes.filter(|changes| !changes.is_empty());
                 let source = EditSource::system(NOTE);
                 changes.map(|changes| Command::Edit(Edit { zone, changes, serial: None, source }))

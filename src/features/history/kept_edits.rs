@@ -49,7 +49,7 @@ impl Job for KeepEditsJob {
             let recent = history.cluster.read_history(None, None, RECENT_ENTRIES).await?.entries;
             let replaced = recent.iter().filter(|(_, it)| matches!(it.cause, Cause::Deleted(_) | Cause::Switched(_)));
             for zone in BTreeSet::from_iter(replaced.map(|(_, entry)| &entry.zone)) {
-                // The edits that release e8373fd has lost would be too late.
+                // The edits that releases before 0.2.0 have lost would be too late.
                 for row in
                     tables.with_prefix::<DeletedZone>(&format!("{zone} ")).iter().filter(|it| !it.deletions.is_empty())
                 {

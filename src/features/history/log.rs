@@ -17,9 +17,9 @@ use crate::cluster::{BlameReport, EditIndex, LogEntry, blocking, by, delta_lines
 use crate::cluster_state::ClusterSnapshot;
 use crate::features::alias::alias_comments;
 use crate::master::{PRIVATE_LINE, record_to_text, render, view_comment};
+use crate::migration::with_old_forms_of;
 use crate::node::Incarnation;
 use crate::replica::{HistoryEntry, HistoryPage};
-use crate::tables::with_old_forms_of;
 use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
 
 /// The maximum number of entries per response. A client continues from the number of the last one.

@@ -22,7 +22,7 @@ use super::settings::{KeptSettings, primaries};
 use super::state::{Ctx, PowerDnsFeature};
 use crate::admin::{ApiError, Caller, JSON, streamed, unescaped};
 use crate::cluster_state::{ClusterSnapshot, TRANSFER_KEYS, ZoneOperation};
-use crate::replica::without_alias_addresses;
+use crate::migration::without_alias_addresses;
 use crate::secondary::{MirroredZone, all_mirrored_zones};
 use crate::zone::{Block, Name, NameEntry, Rdata, Zone, ZoneSet};
 

@@ -24,8 +24,6 @@ impl Feature for ServiceAddressFeature {
             on(handlers::SERVICE_ADDRESSES, Reader, handlers::service),
             on(handlers::DRAIN, Admin, handlers::drain),
             on(handlers::DRAIN_MEMBER, Admin, handlers::drain),
-            on(handlers::DRAIN_WITH, Admin, handlers::drain_with),
-            on(handlers::DRAIN_MEMBER_WITH, Admin, handlers::drain_with),
         ]
     }
 

@@ -9,6 +9,7 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
 
 use super::conflicts::about_conflicts;
 use super::state::{Ctx, ServiceAddressFeature};
@@ -40,29 +41,29 @@ pub(crate) async fn service(State(shared): Ctx) -> Json<Vec<ServiceAddress>> {
     Json(shared.addresses(&node_status, &facts))
 }
 
-pub(crate) const DRAIN: ApiRequest<bool, ()> =
+/// The start or the end of a drain.
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(untagged, expecting = "true, false, or an object with `persist` and `force`")]
+pub(crate) enum DrainRequest {
+    /// `true` starts a drain, and `false` ends it.
+    Switch(bool),
+    /// Starts a drain with options.
+    Start(Drain),
+}
+
+pub(crate) const DRAIN: ApiRequest<DrainRequest, ()> =
     post_body("/v1/drain", "Drain the service addresses from this node, or end its drain");
 
-pub(crate) const DRAIN_WITH: ApiRequest<Drain, ()> =
-    post_body("/v1/drain/start", "Drain this node, also across restarts or as the last node");
-
-pub(crate) const DRAIN_MEMBER: ApiRequest<bool, ()> =
+pub(crate) const DRAIN_MEMBER: ApiRequest<DrainRequest, ()> =
     post_body("/v1/members/{name}/drain", "Drain the service addresses from a member, or end its drain");
 
 /// Drains the member with this name, or else this node, or ends its drain.
 pub(crate) async fn drain(State(shared): Ctx, member: Option<Path<String>>, body: Bytes) -> Result<Json<()>, ApiError> {
-    shared.drain(member, read::<bool>(&body)?.then(Drain::default)).await
-}
-
-pub(crate) const DRAIN_MEMBER_WITH: ApiRequest<Drain, ()> =
-    post_body("/v1/members/{name}/drain/start", "Drain a member, also across restarts or as the last node");
-
-pub(crate) async fn drain_with(
-    State(shared): Ctx,
-    member: Option<Path<String>>,
-    body: Bytes,
-) -> Result<Json<()>, ApiError> {
-    shared.drain(member, Some(read(&body)?)).await
+    let drain = match read(&body)? {
+        DrainRequest::Switch(is_on) => is_on.then(Drain::default),
+        DrainRequest::Start(drain) => Some(drain),
+    };
+    shared.drain(member, drain).await
 }
 
 impl ServiceAddressFeature {

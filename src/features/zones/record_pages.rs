@@ -18,7 +18,8 @@ use crate::admin::{ApiError, parse_origin};
 use crate::cluster::{EditIndex, blocking, edits_of};
 use crate::inquiry::By;
 use crate::master::rdata_to_text;
-use crate::replica::{Standing, without_alias_addresses};
+use crate::migration::without_alias_addresses;
+use crate::replica::Standing;
 use crate::zone::{Block, Name, NameEntry, Rdata, RecordKey, RecordType, Rrset, Zone, canonical_cmp};
 
 /// The number of records in a page.

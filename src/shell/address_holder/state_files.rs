@@ -11,7 +11,7 @@ use crate::private_file;
 
 /// An empty file that exists during a persistent drain.
 const DRAINED: &str = "drained";
-/// Release e8373fd has a line there for each virtual IP: the address, and the name of a node in its LAN.
+/// Releases before 0.2.0 have a line there for each virtual IP: the address, and the name of a node in its LAN.
 const LAN_ADDRESSES: &str = "lan-addresses";
 
 /// The files of one node. All methods block.
@@ -38,7 +38,7 @@ impl StateFiles {
         }
     }
 
-    /// The virtual IPs that release e8373fd knew, each with a node in its LAN.
+    /// The virtual IPs that a release before 0.2.0 knew, each with a node in its LAN.
     pub fn lan_addresses(&self) -> BTreeMap<IpAddr, String> {
         let text = fs::read_to_string(self.0.join(LAN_ADDRESSES)).unwrap_or_default();
         let entries = text.lines().filter_map(|line| line.split_once(' '));

@@ -30,7 +30,7 @@ use crate::zone::Name;
 /// The file of the log. No zone's directory has this name.
 const LOG: &str = ".log";
 
-/// The files that release `eff50b8` kept in the same form.
+/// The files that store format 3 has in the same form.
 pub(super) const SINCE_FORMAT_3: [&str; 2] = [file_name(Part::Text), file_name(Part::Agreed)];
 
 /// Longer texts are not kept: nobody edits a file with hundreds of millions of records.

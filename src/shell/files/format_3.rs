@@ -1,4 +1,4 @@
-//! The state of zone files that release `eff50b8` stored in `bases` of the data directory. With it, a file that was held
+//! The state of zone files that store format 3 has in `bases` of the data directory. With it, a file that was held
 //! before an upgrade is held after it, and a save made in between is merged.
 
 use std::fs;

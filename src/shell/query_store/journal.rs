@@ -57,7 +57,7 @@ impl StoredStats {
         codec::encode(&(self, cache))
     }
 
-    /// The files of release e8373fd end before the cache counts. There is no checksum, so lengths are not trusted.
+    /// Files from before release 0.2.0 end before the cache counts. There is no checksum, so lengths are not trusted.
     fn decode(bytes: &[u8]) -> Option<StoredStats> {
         let Ok((mut stored, cache)) = codec::decode::<(StoredStats, Vec<CacheCounts>)>(bytes) else {
             return codec::decode(bytes).ok();

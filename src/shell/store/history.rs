@@ -20,7 +20,8 @@ use super::rows::{
     existing,
 };
 use crate::codec;
-use crate::replica::{Cause, ChangeKey, Converted, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery, LastEdits};
+use crate::migration::Converted;
+use crate::replica::{Cause, ChangeKey, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery, LastEdits};
 use crate::zone::Name;
 
 /// The number of old entries that one new entry can remove. The log shrinks faster than it grows.

@@ -8,7 +8,8 @@ use redb::{Database, WriteTransaction};
 use super::rows::{CHUNKS, JOURNAL, META, META_FORMAT, RowKey, transact};
 use super::{FORMAT, StoreError, history, load};
 use crate::codec;
-use crate::replica::{Converted, SavedZone, StoredState};
+use crate::migration::Converted;
+use crate::replica::{SavedZone, StoredState};
 use crate::view::zone_with_reserved_name;
 
 /// The oldest format that can be converted: that of the first release.

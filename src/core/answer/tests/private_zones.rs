@@ -7,7 +7,7 @@ use super::fixture::{Ask, CLIENT, Reply, content, server, zones};
 use crate::answer::{Context, Outcome, TransferAcl, answer};
 use crate::blocking::{POLICY_ZONE, group_origin, list_origin};
 use crate::cluster_state::ClusterSnapshot;
-use crate::tables::PolicyRecord;
+use crate::migration::PolicyRecord;
 use crate::zone::Name;
 
 /// The zones of a cluster that blocks names, and others that look like them.

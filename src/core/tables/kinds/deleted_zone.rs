@@ -20,7 +20,7 @@ pub struct DeletedZone {
     pub missed: Vec<MissedChange>,
     /// Whether an undo has made the next generation from this one.
     pub is_restored: bool,
-    /// The deletion, or several concurrent ones. Release e8373fd does not write it.
+    /// The deletion, or several concurrent ones. Rows from before release 0.2.0 lack it.
     #[serde(rename = "_deletions")]
     pub deletions: Vec<Deletion>,
     /// The hashes of the contents that have returned, also those of a new zone from a file.

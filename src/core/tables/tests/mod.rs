@@ -17,11 +17,11 @@ use crate::zone::{Change, Rdata, Record, RecordKey, Soa, Zone, ZoneContent, Zone
 type Dot = (&'static str, u64);
 
 #[derive(Clone)]
-pub(super) struct Replica {
+pub(crate) struct Replica {
     name: &'static str,
-    pub(super) records: BTreeMap<RecordKey, BTreeSet<Dot>>,
+    pub(crate) records: BTreeMap<RecordKey, BTreeSet<Dot>>,
     seen: BTreeSet<Dot>,
-    pub(super) tables: Tables,
+    pub(crate) tables: Tables,
     /// Whether the replica writes the old forms.
     is_old: bool,
 }
@@ -36,23 +36,23 @@ fn record(RecordKey { owner, rtype, rdata }: RecordKey) -> Record {
 
 impl Replica {
     /// A replica that writes the old forms.
-    pub(super) fn old() -> Replica {
+    pub(crate) fn old() -> Replica {
         let tables = Tables::new(Arc::new(KeySealer::new(vec![[1; 32]])));
         Replica { name: "ns1", records: BTreeMap::new(), seen: BTreeSet::new(), tables, is_old: true }
     }
 
     /// The same replica after its upgrade.
-    pub(super) fn switched(mut self) -> Replica {
+    pub(crate) fn switched(mut self) -> Replica {
         self.is_old = false;
         self
     }
 
     /// Another node with the same state.
-    pub(super) fn fork(&self, name: &'static str) -> Replica {
+    pub(crate) fn fork(&self, name: &'static str) -> Replica {
         Replica { name, ..self.clone() }
     }
 
-    pub(super) fn edit<T>(
+    pub(crate) fn edit<T>(
         &mut self,
         change: impl FnOnce(&mut TableDraft) -> Result<T, TableError>,
     ) -> Result<RowDelta, TableError> {
@@ -92,16 +92,16 @@ impl Replica {
         delta
     }
 
-    pub(super) fn change(&mut self, change: &RowChange) -> RowDelta {
+    pub(crate) fn change(&mut self, change: &RowChange) -> RowDelta {
         self.edit(|draft| draft.change(change)).expect("a valid change")
     }
 
-    pub(super) fn undo(&mut self, delta: &RowDelta) -> Result<RowDelta, TableError> {
+    pub(crate) fn undo(&mut self, delta: &RowDelta) -> Result<RowDelta, TableError> {
         self.edit(|draft| draft.undo(delta))
     }
 
     /// Changes a setting as the API does.
-    pub(super) fn set(&mut self, key: &str, value: Option<String>) -> RowDelta {
+    pub(crate) fn set(&mut self, key: &str, value: Option<String>) -> RowDelta {
         self.set_after_reading(key, self.value(key), value)
     }
 
@@ -121,11 +121,11 @@ impl Replica {
         self.edit(set).expect("a valid change")
     }
 
-    pub(super) fn value(&self, key: &str) -> Option<String> {
+    pub(crate) fn value(&self, key: &str) -> Option<String> {
         self.tables.get::<Setting>(key)?.value.value()
     }
 
-    pub(super) fn merge(&mut self, other: &Replica) {
+    pub(crate) fn merge(&mut self, other: &Replica) {
         let none = BTreeSet::new();
         for key in self.records.keys().chain(other.records.keys()).cloned().collect::<BTreeSet<_>>() {
             let [own, theirs] = [&*self, other].map(|side| side.records.get(&key).unwrap_or(&none));
@@ -153,7 +153,7 @@ impl Replica {
     }
 
     /// Each way to log in as a user: the hash, and the scope.
-    pub(super) fn logins(&self, name: &str) -> Vec<String> {
+    pub(crate) fn logins(&self, name: &str) -> Vec<String> {
         self.tables.rows::<User>(name).map(|user| format!("{} {}", user.hash, user.rights)).collect()
     }
 
@@ -164,19 +164,19 @@ impl Replica {
     }
 }
 
-pub(super) fn user(name: &str, rights: &str, hash: &str) -> User {
+pub(crate) fn user(name: &str, rights: &str, hash: &str) -> User {
     User { name: name.to_owned(), rights: rights.parse().expect("a scope"), hash: hash.to_owned() }
 }
 
-pub(super) fn token(name: &str, secret: &str) -> Token {
+pub(crate) fn token(name: &str, secret: &str) -> Token {
     Token::new(name.to_owned(), TokenScope::Read, secret)
 }
 
-pub(super) fn key(name: &str, byte: u8) -> TsigKey {
+pub(crate) fn key(name: &str, byte: u8) -> TsigKey {
     TsigKey::generate(name.parse().expect("a name"), None, [byte; 64])
 }
 
 /// A list of networks in TOML.
-pub(super) fn networks(numbers: impl IntoIterator<Item = u32>) -> Option<String> {
+pub(crate) fn networks(numbers: impl IntoIterator<Item = u32>) -> Option<String> {
     Some(list(&Vec::from_iter(numbers.into_iter().map(|it| format!("\"{}\"", std::net::Ipv4Addr::from(it))))))
 }

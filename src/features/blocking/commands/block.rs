@@ -119,7 +119,7 @@ fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
         warn_of_local_names(names.iter().flat_map(|it| &it.local_name));
         let mut table = TextTable::new(&["NAME", "CLIENTS GET"]);
         for NameReport { rule: listed, .. } in names {
-            let when = listed.hours.map_or(String::new(), |hours| format!(", {hours}"));
+            let when = listed.schedule.map_or_default(|schedule| format!(", {schedule}"));
             table.row([listed.name, format!("{}{when}", listed.action)]);
         }
         print(&table.render())?;
@@ -143,8 +143,8 @@ fn warn_of_local_names<'n>(names: impl Iterator<Item = &'n Name>) {
 fn print_device_rules(rules: &[DeviceRuleReport]) -> Result<(), CommandFailure> {
     warn_of_local_names(rules.iter().flat_map(|it| &it.local_name));
     let mut table = TextTable::new(&["DEVICE", "NAME", "RULE"]);
-    for DeviceRuleReport { device, name, allow, hours, .. } in rules {
-        let when = hours.as_ref().map_or(String::new(), |hours| format!(" {hours}"));
+    for DeviceRuleReport { device, name, allow, schedule, .. } in rules {
+        let when = schedule.as_ref().map_or_default(|schedule| format!(" {schedule}"));
         table.row([device.clone(), name.clone(), format!("{}{when}", if *allow { "allowed" } else { "blocked" })]);
     }
     print(&table.render())

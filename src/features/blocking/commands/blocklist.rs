@@ -15,9 +15,10 @@ use crate::encryption::without_secrets;
 use crate::features::blocking::change::{ListRequest, REFRESH_LISTS, REMOVE_LIST, SET_LIST, SWITCH_LIST, SwitchList};
 use crate::features::blocking::list_states::LIST_URL;
 use crate::features::blocking::lists::trial::try_list;
+use crate::features::blocking::report::PauseReport;
 use crate::features::blocking::report::{BlockingReport, ListReport};
 use crate::host::wall_ms;
-use crate::tables::IgnoredRecord;
+use crate::migration::IgnoredRecord;
 
 /// Manages blocklist subscriptions; one node refreshes each list daily for the cluster
 #[derive(clap::Subcommand, Debug)]
@@ -155,7 +156,7 @@ fn subscribed_source(args: &CheckArgs) -> Result<String, CommandFailure> {
 }
 
 fn list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
-    let BlockingReport { lists, pauses, active_pauses, ignored, .. } = read(&args.control.client()?)?;
+    let BlockingReport { lists, active_pauses, ignored, .. } = read(&args.control.client()?)?;
     if args.json.json {
         print_json(&lists)?;
         return Ok(Exit::Ok);
@@ -164,7 +165,9 @@ fn list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
         print("no lists; add one with `grapevine blocklist add NAME URL`\n")?;
     } else {
         print(&render(&lists, wall_ms()))?;
-        print(if active_pauses.is_empty() { "" } else { &pauses })?;
+        if !active_pauses.is_empty() {
+            print(&PauseReport::message(&active_pauses))?;
+        }
     }
     let told = |record: &IgnoredRecord| format!("{}: {}\n", record.record, record.why);
     if !ignored.is_empty() {
@@ -180,7 +183,7 @@ fn render(lists: &[ListReport], now_ms: u64) -> String {
         let rules = list.rules.map_or("not yet".to_owned(), |rules| rules.to_string());
         let age = list.read_ms.map_or("-".to_owned(), |time| ago(time, now_ms));
         let whom = if list.groups.is_empty() { "all".to_owned() } else { list.groups.join(", ") };
-        let whom = list.hours.as_ref().map_or_else(|| whom.clone(), |hours| format!("{whom}, {hours}"));
+        let whom = list.schedule.as_ref().map_or_else(|| whom.clone(), |hours| format!("{whom}, {hours}"));
         let whom = if list.enabled { whom } else { format!("{whom} (disabled)") };
         table.row([list.name.clone(), rules, list.source.clone(), age, whom]);
     }
@@ -212,7 +215,6 @@ mod tests {
             rules,
             read: rules.map(|_| "names".to_owned()),
             groups: groups.iter().map(|group| (*group).to_owned()).collect(),
-            hours: None,
             schedule: None,
             enabled: true,
             filter: None,

@@ -140,7 +140,7 @@ fn render(lists: &[ListReport]) -> String {
         let whom = if list.groups.is_empty() { "all".to_owned() } else { list.groups.join(", ") };
         let state =
             list.problem.clone().unwrap_or(if list.rules.is_some() { "ready" } else { "downloading" }.to_owned());
-        let when = list.hours.clone().unwrap_or("always".to_owned());
+        let when = list.schedule.as_ref().map_or("always".to_owned(), ToString::to_string);
         table.row([list.filter.clone().unwrap_or_default(), whom, when, state]);
     }
     table.render()

@@ -7,6 +7,7 @@ use anyhow::bail;
 use super::policy_zone::{GroupArg, known_group, read, zone_of_group};
 use crate::cli::{CommandFailure, Exit, OutputArgs, change_policy, print, print_json, show_policy_change};
 use crate::features::blocking::change::{PAUSE, PauseRequest};
+use crate::features::blocking::report::PauseReport;
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct PauseArgs {
@@ -45,7 +46,7 @@ pub(crate) fn run(args: &PauseArgs) -> Result<Exit, CommandFailure> {
         if args.output.json.json {
             print_json(&report.active_pauses)?;
         } else {
-            print(&report.pauses)?;
+            print(&PauseReport::message(&report.active_pauses))?;
         }
         return Ok(Exit::Ok);
     }

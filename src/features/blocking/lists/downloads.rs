@@ -13,7 +13,7 @@ use crate::host::system_time;
 use crate::node::Command;
 use crate::replica::{NoteKind, catalog_notes};
 
-/// The age of a request when its download starts, including clock skew. Release e8373fd notes no request as served.
+/// The age of a request when its download starts, including clock skew. Requests from before release 0.2.0 are never noted as served.
 const MAX_AGE: Duration = Duration::from_mins(10);
 
 /// The last download of a list, on any node.

@@ -12,15 +12,16 @@ use crate::blocking::{
 };
 use crate::cluster::versions;
 use crate::cluster_state::is_disposable;
-use crate::encryption::KeySealer;
 use crate::features::blocking::{broken_warning, stale_warning};
 use crate::features::history::state::HistoryFeature;
+use crate::migration::PolicyRecord;
+use crate::migration::{has_locked_url, moved_rows};
 use crate::node::{Part, ZoneStatus};
 use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, Hlc, change_key, is_note};
 use crate::settings::ClusterSetting;
-use crate::tables::{DeletedZone, Kind, Permission, PolicyRecord, RowDelta, Tables};
+use crate::tables::{DeletedZone, Kind, Permission, RowDelta, Tables};
 use crate::text::and_more;
-use crate::zone::{Change, Name, RecordType, RevertedEdit, Zone, ZoneDelta, rdata, served_serial};
+use crate::zone::{Change, Name, RevertedEdit, Zone, ZoneDelta, served_serial};
 
 /// The inverse of a change.
 #[derive(Default)]
@@ -87,13 +88,6 @@ pub(super) fn check_access(shared: &HistoryFeature, caller: &Caller, change: &Re
 
 fn has_only_notes(delta: &ZoneDelta) -> bool {
     delta.removed.iter().chain(&delta.added).all(|record| is_note(record.owner.as_wire()))
-}
-
-/// Whether a change adds a record with a URL that no cluster key decrypts.
-fn has_locked_url(change: &Change, sealer: &KeySealer) -> bool {
-    let Change::Add(record) = change else { return false };
-    let text = rdata::joined_strings(record.rdata.as_wire()).filter(|_| record.rtype == RecordType::TXT);
-    text.is_some_and(|text| sealer.open_url(&text).is_none())
 }
 
 /// The net effect of history entries on the tables.
@@ -271,7 +265,7 @@ impl Planner<'_> {
         let zones = self.shared.cluster.zones.load();
         let Some(zone) = zones.get(&policy_zone()) else { return Ok(()) };
         let now = zones.state().blocking();
-        if let Some(row) = zones.state().moved_rows(zone, self.rows, edit, revert).first() {
+        if let Some(row) = moved_rows(zones.state().tables(), zone, self.rows, edit, revert).first() {
             return Err(not_undone(format_args!(
                 "{row} was converted from records of the zone rpz since; make the opposite change with its command"
             )));

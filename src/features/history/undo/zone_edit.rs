@@ -11,9 +11,10 @@ use crate::blocking::policy_zone;
 use crate::cluster::{by, id_of, request_of, source_of, versions};
 use crate::features::history::state::{Ctx, HistoryFeature};
 use crate::inquiry::{By, EditId, FindSerial, KnownEdit};
+use crate::migration::has_old_forms;
 use crate::node::{Part, Transaction};
 use crate::replica::{Cause, ChangeKind, EditSource, EditTerms, HistoryEntry, Hlc};
-use crate::tables::{has_old_forms, is_policy_cell};
+use crate::tables::is_policy_cell;
 use crate::transaction::{CommitOptions, Edited, PartsOrigin, WarningCode};
 use crate::zone::{Change, Name, RevertedEdit, catalog_name, served_serial};
 

@@ -34,11 +34,11 @@ impl ExistingRules {
             };
             let Some(zone) = zone else { continue };
             let listed = client.send(POLICY_NAMES.of(&zone)).await?;
-            let permanent = listed.into_iter().map(|it| it.rule).filter(|it| it.hours.is_none());
+            let permanent = listed.into_iter().map(|it| it.rule).filter(|it| it.schedule.is_none());
             rules.extend(permanent.map(|it| (key(scope.clone(), &it.name), it.effect == RuleEffect::Allowed)));
         }
         let named = BTreeMap::from_iter(devices.iter().filter_map(|it| Some((it.name.as_ref()?, it))));
-        for rule in blocking.device_rules.iter().filter(|rule| rule.hours.is_none()) {
+        for rule in blocking.device_rules.iter().filter(|rule| rule.schedule.is_none()) {
             // An import gives a named device by one of its addresses.
             let addresses = named.get(&rule.device).into_iter().flat_map(|device| {
                 device.hardware.iter().cloned().chain(device.addresses.iter().map(ToString::to_string))

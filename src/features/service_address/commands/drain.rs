@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use crate::cli::{CommandFailure, ControlArgs, Exit, ask, print};
 use crate::client::ControlClient;
 use crate::cluster::STATUS;
-use crate::features::service_address::handlers::{DRAIN, DRAIN_WITH, SERVICE_ADDRESSES};
+use crate::features::service_address::handlers::{DRAIN, DrainRequest, SERVICE_ADDRESSES};
 use crate::host::sleep;
 use crate::service_address::{Drain, ServiceAddress};
 
@@ -37,8 +37,8 @@ pub(crate) struct DrainArgs {
 
 pub(crate) fn run(args: &DrainArgs) -> Result<Exit, CommandFailure> {
     let (client, drain) = (args.control.client()?, Drain { persist: args.persist, force: args.force });
-    let has_options = drain != Drain::default();
-    ask(client.send(if has_options { DRAIN_WITH.with(&drain) } else { DRAIN.with(&!args.end) }))?;
+    let request = if drain == Drain::default() { DrainRequest::Switch(!args.end) } else { DrainRequest::Start(drain) };
+    ask(client.send(DRAIN.with(&request)))?;
     if args.end {
         print(
             "the drain has ended: this node announces its routes at once, and gets its virtual IPs back after a minute\n",

@@ -1,8 +1,8 @@
-//! Writes the old forms as release 135870b does, so that tests have data to read.
+//! Writes the old forms as earlier releases did, so that tests have data to read.
 
 use super::super::forms::{FORMS, Form, OWNERS, txt};
-use super::super::policy::marker;
 use crate::access::{Rule, TsigKey};
+use crate::migration::policy::marker;
 use crate::settings::{ClusterSetting, Setting};
 use crate::tables::cell::is_cell;
 use crate::tables::kind::{Fields, from_fields};
@@ -37,7 +37,7 @@ impl Form {
 
 impl TableDraft {
     /// Replaces the rows that have cells by their old forms.
-    pub(in crate::tables) fn rewrite_as_old_forms(&mut self) {
+    pub(crate) fn rewrite_as_old_forms(&mut self) {
         let tables = self.tables.clone();
         for id in tables.ids().filter(|id| tables.records(id).any(is_cell)) {
             let Some(form) = Form::of(id.table) else { continue };
@@ -51,7 +51,7 @@ impl TableDraft {
     }
 
     /// Appends a change to the old log of settings.
-    pub(in crate::tables) fn append_old_setting(&mut self, change: &ClusterSetting) {
+    pub(crate) fn append_old_setting(&mut self, change: &ClusterSetting) {
         let change = ClusterSetting { changed_ms: self.tables.next_change_ms(change.changed_ms), ..change.clone() };
         let text = serde_json::to_string(&change).expect("strings and numbers are valid JSON");
         self.edit(&[], &[Form::of(Setting::TABLE).expect("settings have an old form").record(&text)]);

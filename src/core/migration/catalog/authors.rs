@@ -33,7 +33,7 @@ fn txt_records(catalog: &Zone, owner: &Name) -> Vec<RecordKey> {
 }
 
 /// The author of a record. If several nodes wrote it concurrently, that is the first one.
-pub(in crate::tables) fn author_of(record: &RecordKey, context: Context<'_>) -> Author {
+pub(crate) fn author_of(record: &RecordKey, context: Context<'_>) -> Author {
     let read = |note: &RecordKey| {
         let text = stored_text(note)?;
         let mut words = text.splitn(3, ' ');
@@ -43,7 +43,7 @@ pub(in crate::tables) fn author_of(record: &RecordKey, context: Context<'_>) -> 
 }
 
 /// The notes to remove and to add with these records.
-pub(in crate::tables) fn author_notes<'a>(
+pub(crate) fn author_notes<'a>(
     removed: &BTreeSet<RecordKey>,
     added: &BTreeSet<RecordKey>,
     author: impl Fn(&RecordKey) -> &'a Author,
@@ -56,12 +56,12 @@ pub(in crate::tables) fn author_notes<'a>(
 }
 
 /// Whether a name of the catalog has a note.
-pub(in crate::tables) fn is_author_note(owner: &[u8]) -> bool {
+pub(crate) fn is_author_note(owner: &[u8]) -> bool {
     wire_parent(owner).and_then(|parent| parent.strip_prefix(b"\x07authors\x03ext")).is_some()
 }
 
 /// The records whose notes are at these names. A record that was removed and added again differs only in its note.
-pub(in crate::tables) fn with_notes(catalog: &Zone, notes: &BTreeSet<Name>) -> Vec<RecordKey> {
+pub(crate) fn with_notes(catalog: &Zone, notes: &BTreeSet<Name>) -> Vec<RecordKey> {
     let records = OWNERS.iter().filter(|_| !notes.is_empty()).flat_map(|owner| txt_records(catalog, owner));
     records.filter(|record| place(record).is_some_and(|place| notes.contains(&place))).collect()
 }

@@ -1,4 +1,4 @@
-//! Converts what the release `eff50b8` stored, which is store format 3, into the present form.
+//! Converts a store of format 3, which the first release wrote, into the present form.
 //!
 //! Nodes convert their stores at different times and without each other. Afterwards their edits meet, so each value
 //! must become the same everywhere. Therefore the result for a batch or a record depends on nothing but itself.
@@ -7,7 +7,7 @@
 //! |---|---|
 //! | a time can be odd or even | odd times mean declarations, and there were none |
 //! | the history does not contain the serials that authors gave to their edits | they are found in the journal |
-//! | a zone can have records of type 65535 | this type means marks ([`super::marks`]), so such records are removed |
+//! | a zone can have records of type 65535 | this type means marks, so such records are removed |
 //!
 //! Format 3 has no marks, so it does not tell which declared records were removed by hand. The next deployment adds them
 //! again, and keeps the records that replaced them.
@@ -17,11 +17,11 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 
-use super::{
-    Authorship, Batch, Cause, Dot, EditSource, HistoryEntry, Hlc, IncarnationId, SavedZone, StoredState,
-    catalog_genesis, transfer,
-};
 use crate::codec::{self, DecodeError};
+use crate::replica::{
+    Authorship, Batch, Cause, Dot, EditSource, HistoryEntry, Hlc, IncarnationId, SavedZone, StoredState,
+    catalog_genesis, convert_chunk,
+};
 use crate::zone::{Name, RecordType, ZoneDelta};
 
 /// The converted content of a store, with what the conversion of its history needs.
@@ -38,7 +38,7 @@ pub struct Converted {
 
 impl Converted {
     /// Converts everything that a store of format 3 contains except its history. The zones keep their versions, their
-    /// serials and their content. A damaged state stays as it is, and [`super::Replica::load`] reports it.
+    /// serials and their content. A damaged state stays as it is, and [`crate::replica::Replica::load`] reports it.
     pub fn from_format_3(stored: StoredState) -> Converted {
         let (mut removed, mut serials) = (BTreeSet::new(), BTreeMap::new());
         let mut zones = Vec::with_capacity(stored.zones.len());
@@ -46,7 +46,7 @@ impl Converted {
             serials.extend(journal.iter().map(|(_, batch)| ((incarnation, batch.dot), batch.serial)));
             let checkpoint = checkpoint.map(|(position, mut chunks)| {
                 for chunk in &mut chunks {
-                    if let Ok(converted) = transfer::convert(chunk, even, &mut removed) {
+                    if let Ok(converted) = convert_chunk(chunk, even, &mut removed) {
                         *chunk = converted.into();
                     }
                 }

@@ -3,16 +3,16 @@
 use std::net::IpAddr;
 
 use crate::blocking::{IMPORTED_ZONE, imported_zone, special_label};
-use crate::local::{LocalDraft, LocalEdit, LocalRecord};
+use crate::local::{LocalDraft, LocalEdit, LocalMatch, LocalRecord, LocalSource, is_exception};
 use crate::settings::{SettingLog, strings};
 use crate::tables::Tables;
-use crate::zone::{Change, Name, Rdata, Record, RecordType, Zone};
+use crate::zone::{Change, Name, NameEntry, Rdata, Record, RecordType, Zone};
 
 /// The most records that are converted. Rows need far more memory than records, so a larger zone is read as it is.
 const MAX_CONVERTED: usize = 40_000;
 
 /// Whether the records of one name in a policy zone are a local name, and not a way to block or to allow it.
-pub fn is_local_data<'r>(records: impl Iterator<Item = (RecordType, &'r [u8])>) -> bool {
+pub(super) fn is_local_data<'r>(records: impl Iterator<Item = (RecordType, &'r [u8])>) -> bool {
     let (mut has_null, mut has_other) = (false, false);
     for (rtype, rdata) in records {
         let address = match rtype {
@@ -54,8 +54,36 @@ pub(super) fn rows_of(name: &Name, tables: &Tables) -> Vec<Record> {
     tables.with_prefix::<LocalRecord>(&format!("{name} ")).iter().filter_map(|row| row.record()).collect()
 }
 
+/// The records of `imported` for a name in wire form, if they match it better than the local names that were `found`.
+/// `policy_entry` returns the name's rule in a policy zone that is in use.
+pub(crate) fn closer_imported_name<'z>(
+    policy_entry: impl FnOnce(&[u8]) -> Option<NameEntry<'z>>,
+    name: &[u8],
+    rtype: RecordType,
+    found: &LocalMatch<'_>,
+) -> Option<NameEntry<'z>> {
+    const ORIGIN: &[u8] = b"\x08imported\0";
+    // Of two wildcards, the longer one is closer.
+    let closeness = |entry: NameEntry<'_>, suffix: usize| match entry.name().is_wildcard() {
+        true => entry.owner().len() - suffix,
+        false => usize::MAX,
+    };
+    let is_closer = |old: &NameEntry<'_>| {
+        found.records.is_none_or(|(source, new)| {
+            let is_replaced = source == LocalSource::Written
+                && (old.get(rtype).is_none() || [rtype, RecordType::CNAME].iter().any(|it| new.get(*it).is_some()));
+            let (old, new) = (closeness(*old, ORIGIN.len()), closeness(new, 1));
+            old > new || old == new && !is_replaced
+        })
+    };
+    policy_entry(ORIGIN)
+        .filter(|entry| is_local_data(entry.rrsets().flat_map(|it| it.rdatas().map(move |rdata| (it.rtype, rdata)))))
+        .filter(|entry| !is_exception(*entry, name))
+        .filter(is_closer)
+}
+
 /// The removal of the local names from a zone, and the edit that adds them to the rows. The rows keep the RRsets that they have.
-pub fn imported_names(zone: &Zone, tables: &Tables) -> (Vec<Change>, LocalEdit) {
+pub(crate) fn imported_names(zone: &Zone, tables: &Tables) -> (Vec<Change>, LocalEdit) {
     let (mut removals, mut all) = (Vec::new(), LocalEdit::default());
     for entry in is_imported(zone.origin(), tables).then(|| zone.iter()).into_iter().flatten() {
         let records = || entry.rrsets().flat_map(|rrset| rrset.rdatas().map(move |rdata| (rrset, rdata)));
@@ -68,8 +96,7 @@ pub fn imported_names(zone: &Zone, tables: &Tables) -> (Vec<Change>, LocalEdit) 
             Change::Add(Record { owner: name.clone(), rtype: rrset.rtype, ttl: rrset.ttl, rdata: Rdata::new(rdata) })
         });
         let mut edit = LocalEdit { records: added.collect(), ..LocalEdit::default() };
-        let is_exception = crate::local::is_exception(entry, name.as_wire());
-        if !is_exception && LocalDraft::default().apply(&edit, tables).is_ok() {
+        if !is_exception(entry, name.as_wire()) && LocalDraft::default().apply(&edit, tables).is_ok() {
             removals.push(Change::RemoveOwner { owner: entry.name() });
             all.records.append(&mut edit.records);
         }

@@ -130,23 +130,23 @@ pub(super) fn stored_text(record: &RecordKey) -> Option<String> {
 }
 
 /// The table whose old forms are at this name of the catalog.
-pub(in crate::tables) fn schema_at(owner: &[u8]) -> Option<&'static Schema> {
+pub(crate) fn schema_at(owner: &[u8]) -> Option<&'static Schema> {
     Schema::named(Form::at(owner)?.table)
 }
 
 /// Whether all rows of a table have the empty instance in their old form, although they have others as cells.
-pub(in crate::tables) fn lacks_instances(schema: &Schema) -> bool {
+pub(crate) fn lacks_instances(schema: &Schema) -> bool {
     schema.is::<User>() || schema.is::<TsigKey>()
 }
 
 /// The text of a record. `None` if no cluster key decrypts it.
-pub(in crate::tables) fn plain(record: &RecordKey, sealer: &KeySealer) -> Option<String> {
+pub(crate) fn plain(record: &RecordKey, sealer: &KeySealer) -> Option<String> {
     let (form, stored) = (Form::at(record.owner.as_wire())?, stored_text(record)?);
     if form.is_encrypted(&stored) { sealer.open_text(&stored) } else { Some(stored) }
 }
 
 /// The record encrypted with the present cluster key, if it has a secret and is not.
-pub(in crate::tables) fn resealed(record: &RecordKey, sealer: &KeySealer) -> Option<(Trouble, RecordKey)> {
+pub(crate) fn resealed(record: &RecordKey, sealer: &KeySealer) -> Option<(Trouble, RecordKey)> {
     let form = Form::at(record.owner.as_wire())?;
     let plain = plain(record, sealer).filter(|plain| form.is_secret(plain))?;
     let trouble = if form.is_encrypted(&stored_text(record)?) { Trouble::OldKey } else { Trouble::Unsealed };

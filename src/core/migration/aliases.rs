@@ -1,4 +1,4 @@
-//! Reads the form in which release 135870b stores aliases: A and AAAA records in the zone, listed by a note in the catalog.
+//! Aliases as releases before 0.2.0 can have stored them: A and AAAA records in the zone, listed by a note in the catalog.
 //!
 //! A node converts them into observations when it starts. They are not written records, so they are removed from each version that
 //! users see, also from those in the history.
@@ -8,11 +8,10 @@ use std::net::IpAddr;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use super::catalog::{NoteKind, catalog_notes, catalog_notes_of, following_zones};
-use super::found_version::added_by;
-use super::{Cause, HistoryEntry, HistoryPage};
 use crate::observation::{AliasObservation, AliasTarget, Observation, replace_observations};
-use crate::replica::ChangeKind;
+use crate::replica::{
+    Cause, ChangeKind, HistoryEntry, HistoryPage, NoteKind, added_by, catalog_notes, catalog_notes_of, following_zones,
+};
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, RrsetBuf, Zone, ZoneSet, address_in, address_record};
 
 /// The addresses of one alias: `ZONE OWNER TARGET STATE ADDRESS…`.

@@ -16,7 +16,7 @@ use crate::tables::{Kind, Schema};
 use crate::zone::RecordKey;
 
 /// The tables and keys that a record belongs to. One that cannot be decrypted has the empty key.
-pub(in crate::tables) fn places(record: &RecordKey, sealer: &KeySealer) -> Vec<(&'static Schema, String)> {
+pub(crate) fn places(record: &RecordKey, sealer: &KeySealer) -> Vec<(&'static Schema, String)> {
     let Some(form) = Form::at(record.owner.as_wire()) else { return Vec::new() };
     let keys = match plain(record, sealer) {
         None => vec![(form.table, String::new())],
@@ -36,7 +36,7 @@ pub(super) fn setting_change(record: &RecordKey, sealer: &KeySealer) -> Option<C
 }
 
 /// The cells that the old forms of one key stand for.
-pub(in crate::tables) fn cells(schema: &Schema, records: &[&RecordKey], context: Context<'_>) -> Vec<Cell> {
+pub(crate) fn cells(schema: &Schema, records: &[&RecordKey], context: Context<'_>) -> Vec<Cell> {
     let changes = || records.iter().filter_map(|record| setting_change(record, context.sealer));
     if schema.is::<Setting>() {
         return setting_log::cells(schema, changes().collect());
@@ -61,11 +61,11 @@ pub(in crate::tables) fn cells(schema: &Schema, records: &[&RecordKey], context:
     records.iter().filter_map(of_record).flatten().collect()
 }
 
-pub(super) fn old_cell(register: Register, value: Option<String>, author: &Author) -> Cell {
+pub(crate) fn old_cell(register: Register, value: Option<String>, author: &Author) -> Cell {
     Cell { register, value, author: author.clone(), is_old: true, ..Cell::default() }
 }
 
-pub(super) fn row_cells(schema: &Schema, instance: &str, fields: &Fields, author: &Author) -> Vec<Cell> {
+pub(crate) fn row_cells(schema: &Schema, instance: &str, fields: &Fields, author: &Author) -> Vec<Cell> {
     let cell = |field, element, value| old_cell(Register::new(instance, field, element), Some(value), author);
     let mut cells = vec![cell(PRESENCE, None, String::new())];
     for field in schema.fields {

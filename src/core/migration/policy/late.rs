@@ -4,10 +4,10 @@
 
 use std::collections::BTreeMap;
 
+use crate::migration::catalog::{old_cell, row_cells};
 use crate::tables::cell::{Cell, PRESENCE, Register};
 use crate::tables::kind::{from_fields, to_fields};
 use crate::tables::merge::Registers;
-use crate::tables::migration::read::{old_cell, row_cells};
 use crate::tables::slot::Decoded;
 use crate::tables::{Author, Kind, RowId, Schema, Tables, Trouble};
 use crate::zone::RecordKey;
@@ -16,13 +16,13 @@ use crate::zone::RecordKey;
 const CONVERTED: &str = "_converted";
 
 /// The marker of a row, which is the same on all nodes.
-pub(in crate::tables) fn marker(id: &RowId) -> RecordKey {
+pub(crate) fn marker(id: &RowId) -> RecordKey {
     let cell = old_cell(Register::new("", CONVERTED, None), Some("true".to_owned()), &Author::default());
     cell.encode(id.schema(), &id.key, None).expect("plain cells need no key")
 }
 
 /// Whether a row was copied from records.
-pub(in crate::tables) fn is_moved(schema: &Schema, decoded: &Decoded<'_>) -> bool {
+pub(crate) fn is_moved(schema: &Schema, decoded: &Decoded<'_>) -> bool {
     schema.is_policy() && decoded.cells.iter().any(|(cell, _)| cell.register.field == PRESENCE && cell.is_copy())
 }
 
@@ -35,7 +35,7 @@ impl Tables {
 }
 
 /// Whether a key has the marker and other cells.
-pub(in crate::tables) fn has_late_cells(decoded: &Decoded<'_>) -> bool {
+pub(crate) fn has_late_cells(decoded: &Decoded<'_>) -> bool {
     let markers = decoded.cells.iter().filter(|(cell, _)| cell.register.field == CONVERTED).count();
     (1..decoded.cells.len()).contains(&markers)
 }

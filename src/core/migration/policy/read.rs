@@ -189,7 +189,7 @@ impl PolicyRecords {
 /// Each `read_` method adds the records of one owner, and returns the reasons why parts of them are ignored.
 impl PolicyRows {
     /// The rows of one table, by key.
-    pub(in crate::tables) fn fields(&self, schema: &Schema) -> Vec<(&String, Fields)> {
+    pub(crate) fn fields(&self, schema: &Schema) -> Vec<(&String, Fields)> {
         fn of<'r, K: Kind>(rows: &'r BTreeMap<String, K>, schema: &Schema) -> Vec<(&'r String, Fields)> {
             rows.iter().take_while(|_| schema.is::<K>()).map(|(key, row)| (key, to_fields(row))).collect()
         }
@@ -212,7 +212,7 @@ impl PolicyRows {
     }
 
     /// Whether a row is the same in another configuration.
-    pub(in crate::tables) fn has_same(&self, other: &PolicyRows, id: &RowId) -> bool {
+    pub(crate) fn has_same(&self, other: &PolicyRows, id: &RowId) -> bool {
         fn is_same<K: Kind + PartialEq>(one: &BTreeMap<String, K>, other: &BTreeMap<String, K>, id: &RowId) -> bool {
             !id.schema().is::<K>() || one.get(&id.key).is_some_and(|row| other.get(&id.key) == Some(row))
         }

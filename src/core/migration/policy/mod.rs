@@ -6,9 +6,13 @@
 mod late;
 mod read;
 mod record;
+mod sealed_sources;
+mod undo;
 mod write;
 
-pub(in crate::tables) use late::{has_late_cells, is_moved, marker};
+pub(crate) use late::{has_late_cells, is_moved, marker};
 pub use read::{IgnoredRecord, PolicyRecords, PolicyRows};
 pub use record::PolicyRecord;
+pub use sealed_sources::{has_locked_url, seal_lists};
+pub use undo::moved_rows;
 pub use write::{PolicyKind, PolicyWriter};

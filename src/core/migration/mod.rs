@@ -1,0 +1,33 @@
+//! The readers and converters of what earlier releases have stored. Other modules call them, and do not know these forms.
+//!
+//! | file | old form | conversion |
+//! |---|---|---|
+//! | `format_3` | the store's format 3 | by each node, when it opens its store |
+//! | `change_kinds` | changes whose kind only their note shows | whenever they are decoded |
+//! | `catalog` | users, tokens, keys, rules and settings as records of the catalog | whenever they are read |
+//! | `aliases` | the addresses of aliases as A and AAAA records | by a replicated edit |
+//! | `policy` | groups, devices, lists and pauses as records of `rpz` | by a replicated edit |
+//! | `imported` | local names as records of `imported` | by a replicated edit |
+//!
+//! Replicated edits are idempotent, and run again if an old form arrives late or by an undo. `screen` refuses new records in the
+//! last two forms. `docs/internals/migration.md` has the reasons.
+
+mod aliases;
+pub(crate) mod catalog;
+mod change_kinds;
+mod format_3;
+mod imported;
+pub(crate) mod policy;
+mod screen;
+
+pub use aliases::{
+    AliasNote, alias_conversions, remove_former_alias_addresses, without_alias_addresses, written_zones,
+};
+pub(crate) use change_kinds::kind_from_note;
+pub use format_3::Converted;
+pub(crate) use imported::{closer_imported_name, imported_names};
+pub use policy::{
+    IgnoredRecord, PolicyKind, PolicyRecord, PolicyRecords, PolicyRows, PolicyWriter, has_locked_url, moved_rows,
+    seal_lists,
+};
+pub use screen::{has_old_forms, screen_changes, screen_zone, with_old_forms_of};
