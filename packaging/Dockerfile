@@ -3,6 +3,6 @@ FROM scratch
 COPY image/ /
 VOLUME ["/data", "/zones"]
 EXPOSE 53/udp 53/tcp 7946/udp 7946/tcp 8053/tcp
-HEALTHCHECK --interval=10s --timeout=5s --start-period=10s CMD ["/grapevine", "members", "--control", "/data"]
+HEALTHCHECK --interval=10s --timeout=5s --start-period=10s CMD ["/grapevine", "member", "list", "--control", "/data"]
 ENTRYPOINT ["/grapevine"]
 CMD ["serve", "--data", "/data", "--zones", "/zones", "--dns", "0.0.0.0:53"]

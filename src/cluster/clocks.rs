@@ -70,7 +70,7 @@ mod tests {
         assert!(said(&[0, -200, 3_600_000]).starts_with("ns3: its clock is 1h fast: synchronise it"));
         // The same, as the third node sees it.
         assert!(said(&[-3_600_000, -3_600_200, 0]).starts_with("ns3: its clock is 1h fast"));
-        assert!(said(&[-86_400_000, 0, 0]).starts_with("ns1: its clock is 1day slow"));
+        assert!(said(&[-86_400_000, 0, 0]).starts_with("ns1: its clock is 1d slow"));
         assert!(said(&[0, 90_000]).starts_with("the clocks of ns1 and ns2 differ by 1m 30s: synchronise them"));
         assert!(said(&[i64::MIN, 0, i64::MAX]).contains("ns3"));
     }

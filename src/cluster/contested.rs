@@ -111,19 +111,19 @@ mod tests {
         };
         let (a, txt) = (RecordType::A, RecordType::TXT);
         for (made, expected) in [
-            (command("-x.corp.example.", a, &[]), "delete -- corp.example. '-x.corp.example. A'"),
-            (command("www.corp.example.", a, &[]), "delete corp.example. 'www.corp.example. A'"),
+            (command("-x.corp.example.", a, &[]), "remove -- corp.example. '-x.corp.example. A'"),
+            (command("www.corp.example.", a, &[]), "remove corp.example. 'www.corp.example. A'"),
             (
                 command("www.corp.example.", a, &[&[192, 0, 2, 1]]),
-                "replace corp.example. 'www.corp.example. 60 A 192.0.2.1'",
+                "set corp.example. 'www.corp.example. 60 A 192.0.2.1'",
             ),
             (
                 command("*.corp.example.", a, &[&[192, 0, 2, 1], &[192, 0, 2, 2]]),
-                "replace corp.example. '*.corp.example.' 60 A 192.0.2.1 192.0.2.2",
+                "set corp.example. '*.corp.example.' 60 A 192.0.2.1 192.0.2.2",
             ),
             (
                 command("corp.example.", txt, &[b"\x03a b", b"\x01'"]),
-                "replace corp.example. 'corp.example. 60 TXT \"a b\"\ncorp.example. 60 TXT \"'\\''\"'",
+                "set corp.example. 'corp.example. 60 TXT \"a b\"\ncorp.example. 60 TXT \"'\\''\"'",
             ),
         ] {
             assert_eq!(made, format!("grapevine record {expected}"));

@@ -47,7 +47,7 @@ start() {
 
 # A command of a page for this machine, which has only loopback addresses and reaches no upstream.
 here() {
-    sed -E -e 's|^target/release/||; s/^grapevine serve/grapevine config/' \
+    sed -E -e 's|^target/release/||; s/^grapevine serve/grapevine local-config show/' \
         -e "s|@(127\.0\.0\.1 -p 5300\|192\.0\.2\.1 )|@127.0.0.1 -p $port |; s|@192\.0\.2\.53|@127.0.0.1 -p $((port + 3))|" \
         -e "s|(zone mirror .*\|--from )192\.0\.2\.53|\1127.0.0.1:$((port + 3))|" \
         -e "s#https?://(192\.0\.2\.1|dns\.example\.net):8053#http://127.0.0.1:$((port + 2))#g" \

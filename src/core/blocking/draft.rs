@@ -28,6 +28,7 @@ pub struct BlockingDraft {
     /// The configuration before the first change.
     pub(super) before: Arc<Blocking>,
     records: PolicyRecords,
+    is_conversion: bool,
     pub(super) tables: Tables,
     /// All zones of the cluster.
     pub(super) zones: Arc<ZoneSet>,
@@ -130,7 +131,8 @@ impl BlockingDraft {
             self.groups.extend(index.changed_groups());
             self.devices.extend(index.changed_devices());
         }
-        let (mut writer, before) = (PolicyWriter::new(&mut entries.rows, &self.records), &self.before.rows);
+        let (mut writer, before) =
+            (PolicyWriter::new(&mut entries.rows, &self.records, self.is_conversion), &self.before.rows);
         write(&mut writer, &before.lists, &self.lists)?;
         write(&mut writer, &before.refreshes, &self.refreshes)?;
         write(&mut writer, &before.groups, &self.groups)?;
@@ -159,6 +161,7 @@ impl BlockingDraft {
         (self.lists, self.refreshes) = (stored(&rows.lists, &ids), stored(&rows.refreshes, &ids));
         (self.groups, self.devices) = (stored(&rows.groups, &ids), stored(&rows.devices, &ids));
         self.pauses = stored(&rows.pauses, &ids);
+        self.is_conversion = true;
         ChangeTexts::default()
     }
 

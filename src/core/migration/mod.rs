@@ -5,6 +5,7 @@
 //! | `format_3` | the store's format 3 | by each node, when it opens its store |
 //! | `change_kinds` | changes whose kind only their note shows | whenever they are decoded |
 //! | `catalog` | users, tokens, keys, rules and settings as records of the catalog | whenever they are read |
+//! | `format_row` | the row of a retired table | none; it is ignored |
 //! | `aliases` | the addresses of aliases as A and AAAA records | by a replicated edit |
 //! | `policy` | groups, devices, lists and pauses as records of `rpz` | by a replicated edit |
 //! | `imported` | local names as records of `imported` | by a replicated edit |
@@ -16,6 +17,7 @@ mod aliases;
 pub(crate) mod catalog;
 mod change_kinds;
 mod format_3;
+mod format_row;
 mod imported;
 pub(crate) mod policy;
 mod screen;
@@ -25,6 +27,7 @@ pub use aliases::{
 };
 pub(crate) use change_kinds::kind_from_note;
 pub use format_3::Converted;
+pub(crate) use format_row::Format;
 pub(crate) use imported::{closer_imported_name, imported_names};
 pub use policy::{
     IgnoredRecord, PolicyKind, PolicyRecord, PolicyRecords, PolicyRows, PolicyWriter, has_locked_url, moved_rows,

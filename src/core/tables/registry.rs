@@ -1,12 +1,13 @@
 //! The list of all tables. Each is declared in the module of its feature.
 
 use super::kind::Schema;
-use super::kinds::{ClusterLevel, DeletedZone, Format, Irreversible};
+use super::kinds::{ClusterLevel, DeletedZone, Irreversible};
 use crate::access::{Rule, TsigKey, ZonePrivacy};
 use crate::blocking::{Group, ListFile, ListRefresh, Pause, RestrictedList, Subscription};
 use crate::devices::Device;
 use crate::dnssec::SigningKeys;
 use crate::local::{Lease, LocalDomain, LocalRecord, LocalStatement};
+use crate::migration::Format;
 use crate::secondary::{CatalogZone, MirroredZone};
 use crate::service_address::AddressKind;
 use crate::settings::{Setting, SettingChange};

@@ -183,7 +183,7 @@ mod tests {
         assert!(said(&changed, Some(&[2])).contains("removed on 1970-01-02T00:00:00Z"));
         let ending = [KeyUse::Past];
         assert!(said(&ending, None).contains("--now"));
-        assert!(said(&ending, Some(&[1])).contains("removed 1day 1h after that"));
+        assert!(said(&ending, Some(&[1])).contains("removed 1d 1h after that"));
         assert!(said(&ending, Some(&[])).contains("removed on 1970-01-02T00:00:00Z"));
         assert_eq!(ds_text(&[1, 2, 13, 2, 0xab]), "258 13 2 AB");
     }

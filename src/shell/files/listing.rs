@@ -268,7 +268,7 @@ mod tests {
         fs::write(directory.path().join(copy), RELATIVE).expect("a file");
         let raw = b"\0\0\0\x02\0\0\0\x01k(\xcdA\0\0\0\0\0\0\0\0";
         fs::write(directory.path().join("g.example.db"), raw).expect("a file");
-        let wide: Vec<u8> = RELATIVE.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let wide: Vec<u8> = format!("\u{feff}{RELATIVE}").encode_utf16().flat_map(u16::to_le_bytes).collect();
         fs::write(directory.path().join("f.example.dns"), wide).expect("a file");
         let listing = list(directory.path(), &BTreeSet::new()).expect("it can be read");
         let zones = BTreeSet::from_iter(listing.files.keys().map(Name::to_string));

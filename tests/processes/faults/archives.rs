@@ -71,7 +71,8 @@ pub(super) fn json(node: &Node, arguments: &[&str]) -> Value {
 }
 
 /// Members that concern other nodes or the moment, or that each release words anew.
-const CHANGING: [&str; 9] = ["digest", "same_on", "live", "ambiguous", "why", "keep", "restore", "show", "drop"];
+const CHANGING: &[&str] =
+    &["digest", "same_on", "live", "ambiguous", "why", "keep", "restore", "show", "drop", "read", "read_ms", "help"];
 
 /// Lists what `now` lacks or has otherwise than `before`. Releases add members to objects.
 pub(super) fn differences(place: &str, now: &Value, before: &Value) -> Vec<String> {

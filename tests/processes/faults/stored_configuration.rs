@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use serde_json::Value;
+
 use super::archives::{Release, differences, json, list};
 use crate::support::client::dig;
 use crate::support::harness::*;
@@ -42,7 +44,12 @@ fn assert_whole(release: &Release, node: &Node, http: &str) {
     for file in fs::read_dir(release.home.join("said")).expect("it is in the archive") {
         let file = file.expect("an entry").file_name().into_string().expect("a name");
         let Some(subject) = file.strip_prefix("list.") else { continue };
-        found.extend(differences(subject, &json(node, &[subject, "list"]), &release.said_json(&file)));
+        let listed = |all: Value| match subject {
+            // Releases add settings.
+            "settings" => list(&all["settings"]).iter().filter(|it| it["change"].is_object()).cloned().collect(),
+            _ => all,
+        };
+        found.extend(differences(subject, &listed(json(node, &[subject, "list"])), &listed(release.said_json(&file))));
     }
     for origin in release.origins() {
         let (now, before) =

@@ -270,8 +270,8 @@ allow-transfer = [\"192.0.2.0/33\"]
 join = 7
 ";
     fs::write(&file, content).expect("the file is ours");
-    for command in ["serve", "config"] {
-        let output = run(PROGRAM, &[command, "--config", text(&file), "--workers", "none"]);
+    for command in [&["serve"][..], &["local-config", "show"]] {
+        let output = run(PROGRAM, &[command, &["--config", text(&file), "--workers", "none"]].concat());
         assert_eq!(output.status.code(), Some(USAGE));
         let place = |line: usize| format!("{}:{line}:", file.display());
         let mut words: Vec<String> = [1, 2, 5, 6, 9].map(place).to_vec();

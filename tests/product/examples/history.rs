@@ -70,8 +70,7 @@ fn a_shadowed_record_is_listed_with_what_is_served_instead_and_settled_by_an_edi
         assert_eq!(shadowed["edit"]["node"], "node1");
         assert_eq!(shadowed["instead"][0]["record"], "alias.example.test. 60 IN CNAME www.example.test.");
         let restore = "grapevine record remove example.test. 'alias.example.test. CNAME www.example.test.'";
-        // Released clients can run the commands in the JSON.
-        assert_eq!(shadowed["restore"][0], restore.replace("remove", "delete"));
+        assert_eq!(shadowed["restore"][0], restore);
         let said = node.told(&["conflict", "list"]);
         assert!(said.contains("not served: alias.example.test. 60 IN A 192.0.2.9") && said.contains(restore), "{said}");
     }

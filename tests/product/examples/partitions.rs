@@ -98,9 +98,9 @@ fn an_edit_is_undone_in_a_restored_zone_but_not_in_another_one_with_its_name() {
     assert_eq!(node.lookup("note.example.test.", "TXT"), [""; 0]);
 }
 
-/// Sets a password with `person add` or `user set password`, logs in with it, and returns the session cookie.
+/// Sets a password with `user add` or `user set password`, logs in with it, and returns the session cookie.
 fn set_password(node: &Node, verb: &str, user: &str, password: &str) -> String {
-    let output = node.command(&["user", verb, user], &format!("{password}\n"));
+    let output = node.command(&Vec::from_iter(format!("user {verb} {user}").split(' ')), &format!("{password}\n"));
     assert!(output.is_ok(), "{output:?}");
     let body = json!({"name": user, "password": password}).to_string();
     node.http("POST", "/v1/session", &[], &body).cookie.expect("the new password works")
@@ -125,7 +125,7 @@ fn a_removal_a_demotion_and_a_new_password_survive_concurrent_changes_of_the_use
     let mut new = Vec::new();
     cluster.partition_with(|side, node| {
         let (users, lines) = sides[side];
-        new.extend(users.iter().map(|user| (*user, set_password(node, "password", user, "the new password"))));
+        new.extend(users.iter().map(|user| (*user, set_password(node, "set password", user, "the new password"))));
         node.run_all(lines);
     });
     for node in &cluster.nodes {

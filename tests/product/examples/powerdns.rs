@@ -204,7 +204,7 @@ fn the_undo_of_a_deletion_does_not_restore_a_transfer_rule_that_was_revoked_sinc
     set_metadata(node, "ALLOW-AXFR-FROM", "192.0.2.0/24");
     let rule = "192.0.2.0/24 transfer example.test";
     node.run("zone remove example.test --yes");
-    let deletion = node.get("/v1/changes")["entries"][0]["id"].as_str().expect("an id").to_owned();
+    let deletion = node.get("/v1/changes")[0]["id"].as_str().expect("an id").to_owned();
     node.run_all(&format!("access add {rule}\naccess remove {rule}"));
     let refused = node.ctl(&["undo", "--id", &deletion]);
     assert!(!refused.is_ok() && refused.said().contains(rule), "{}", refused.said());

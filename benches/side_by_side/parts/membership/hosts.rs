@@ -87,7 +87,7 @@ impl Hosts {
         let (name, directory) = (format!("of{count}"), tempfile::tempdir()?);
         let processes = (0..count).map(|_| Vec::new()).collect();
         let mut hosts = Hosts { name, directory, programs, processes, seen: Arc::default() };
-        run(&[&grapevine_path(), "keygen", &hosts.path("key").display().to_string()], "")?;
+        run(&[&grapevine_path(), "key", "generate", &hosts.path("key").display().to_string()], "")?;
         let router = hosts.router();
         run(&["ip", "netns", "add", &router], "")?;
         run(&["ip", "netns", "exec", &router, "sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_forward"], "")?;

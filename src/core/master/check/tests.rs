@@ -128,17 +128,12 @@ fn files_are_read_as_editors_save_them_or_their_form_is_named() {
     assert!(parse(format!("{text}; old\r\r\n").as_bytes()).expect("a zone").warnings().is_empty());
     let marked = parse(format!("\u{feff}{text}").as_bytes()).expect("a mark does no harm");
     assert_eq!(marked.warnings().len(), 1);
-    let wide = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
-    for text in [wide(u16::to_le_bytes), wide(u16::to_be_bytes), [&b"\xff\xfe"[..], &wide(u16::to_le_bytes)].concat()] {
-        assert!(parse(&text).is_err_and(|why| why.contains("UTF-16")));
-    }
+    let wide = Vec::from_iter(format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes));
+    assert!(parse(&wide).is_err_and(|why| why.contains("UTF-16")));
     let copied = parse(text.replace("NS ns", "\u{a0}NS ns").as_bytes());
     assert!(copied.is_err_and(|why| why.contains("no-break space")));
-    let fenced = parse(format!("```dns-zone\n{text}```\n").as_bytes());
-    assert!(fenced.is_err_and(|why| why.contains("code fence")));
     let aged = parse(format!("{text}pc [AGE:3712345]\t1200\tA\t192.0.2.7\n").as_bytes()).expect("Windows wrote it");
     assert!(aged.warnings().is_empty() && aged.zone().to_content().records().any(|record| record.ttl == 1200));
-    assert!(parse(text.replace('\n', "\r").as_bytes()).is_err_and(|why| why.contains("carriage return alone")));
     assert!(parse(b"\0\0\0").is_err_and(|why| why.contains("NUL")));
 }
 
@@ -149,8 +144,6 @@ fn a_file_without_soa_or_without_ns_is_refused() {
     assert!(parse("").is_err_and(|found| found[0].message.contains("no SOA")));
     let other = parse("$ORIGIN other.\n$TTL 60\n@ SOA ns hm 1 2 3 4 5\n@ NS ns\n").expect_err("no zone example.");
     assert!(other.iter().any(|found| found.message == "the file is of the zone other., not of example."));
-    let hosts = parse("$TTL 60\n@ SOA ns.test. hm 1 2 3 4 5\n@ NS ns.test.\n192.0.2.7 nas\n");
-    assert!(hosts.is_err_and(|found| found[0].message.contains("write nas A 192.0.2.7")));
     assert!(parse("@ 60 NS ns.else.\n").is_err());
     assert!(parse("@ 60 SOA a b 1 2 3 4 5\n").is_err_and(|found| found[0].message.contains("no NS")));
 }

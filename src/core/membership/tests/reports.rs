@@ -6,6 +6,7 @@ use super::*;
 use crate::codec::encode;
 use crate::membership::member_event::MemberEventKind;
 use crate::membership::notice::Notice;
+use crate::membership::versioned_report::encode_within_limit;
 use crate::report::{NodeDetails, NodeReport};
 
 fn report(site: &str) -> NodeReport {
@@ -81,7 +82,7 @@ fn a_report_ends_with_its_process() {
 fn a_node_replaces_a_forged_report_of_any_version() {
     for counter in [1, 2, 1000, u32::MAX] {
         let mut net = Net::reporting(4);
-        let forged = net.forged((net.at(0).me().generation, counter), encode(&report("forged")));
+        let forged = net.forged((net.at(0).me().generation, counter), encode_within_limit(report("forged")));
         net.inject(1, &forged).unwrap();
         assert_eq!(net.report_at(1).site, "forged");
         for _ in 0..2 {
@@ -101,10 +102,16 @@ fn oversized_and_invalid_reports_are_refused() {
     let generation = net.at(0).me().generation;
     let details = NodeDetails { problems: vec!["x".repeat(5000)], ..NodeDetails::default() };
     let large = NodeReport { details: Some(details), ..report("large") };
-    for body in [encode(&large), encode(&report("a\u{1b}[2J")), encode(&report("")), vec![0xff; 40], Vec::new()] {
+    for body in [
+        encode(&(&large, large.readiness)),
+        encode_within_limit(report("a\u{1b}[2J")),
+        encode_within_limit(report("")),
+        vec![0xff; 40],
+        Vec::new(),
+    ] {
         assert!(net.inject(1, &net.forged((generation, 9), body)).is_err());
     }
-    net.inject(1, &net.forged((u64::MAX, 9), encode(&report("future")))).unwrap();
+    net.inject(1, &net.forged((u64::MAX, 9), encode_within_limit(report("future")))).unwrap();
     assert_eq!(net.report_at(1).site, "first");
     // Its author sends it without the details.
     net.publish(large);

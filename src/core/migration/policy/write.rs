@@ -17,13 +17,14 @@ pub trait PolicyKind: Kind + PartialEq {
 pub struct PolicyWriter<'d> {
     rows: &'d mut TableDraft,
     records: &'d PolicyRecords,
+    is_conversion: bool,
     changes: Vec<Change>,
 }
 
 impl<'d> PolicyWriter<'d> {
-    /// Begins with the present tables and records.
-    pub fn new(rows: &'d mut TableDraft, records: &'d PolicyRecords) -> PolicyWriter<'d> {
-        PolicyWriter { rows, records, changes: Vec::new() }
+    /// Begins with the present tables and records. Only a conversion moves a row that does not change.
+    pub fn new(rows: &'d mut TableDraft, records: &'d PolicyRecords, is_conversion: bool) -> PolicyWriter<'d> {
+        PolicyWriter { rows, records, is_conversion, changes: Vec::new() }
     }
 
     /// Changes the row with a key, at most once. `before` is its value in the table and the records together.
@@ -31,6 +32,9 @@ impl<'d> PolicyWriter<'d> {
         let (id, origin) = (RowId::of::<K>(key), policy_zone());
         let tables = self.rows.tables().clone();
         let (has_row, is_late) = (tables.has_key(&id), tables.has_trouble::<K>(key, Trouble::Late));
+        if !self.is_conversion && !has_row && before.is_some() && before == after {
+            return Ok(());
+        }
         for owner in K::records(key).into_iter().filter_map(|record| record.owner(&origin)) {
             let rrset = self.records.zone.as_ref().and_then(|zone| zone.rrset(&owner, RecordType::TXT));
             let key = |rdata| RecordKey { owner: owner.clone(), rtype: RecordType::TXT, rdata: Rdata::new(rdata) };

@@ -2,10 +2,8 @@
 
 mod cluster_level;
 mod deleted_zone;
-mod format;
 mod irreversible;
 
 pub use cluster_level::ClusterLevel;
 pub use deleted_zone::{DeletedZone, Deletion, MissedChange, Recreation};
-pub(super) use format::Format;
 pub use irreversible::Irreversible;

@@ -323,6 +323,7 @@ fn the_golden_cells_of_each_kind() {
     let sessions = crate::access::EndedSessions { user: "eve".to_owned(), first_ms: 1, last_ms: 2, expires_s: 3 };
     let clients = |texts: &[&str]| texts.iter().filter_map(|text| crate::blocking::GroupMember::read(text)).collect();
     let [mut one, _] = partition(&[
+        RowChange::put(&crate::migration::Format {}),
         RowChange::put(&CatalogZone { origin: "cat.example.".parse().expect("a name") }),
         RowChange::put(&DeletedZone {
             origin: "a.".parse().expect("a name"),

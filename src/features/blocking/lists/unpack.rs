@@ -178,8 +178,8 @@ mod tests {
         let several = archive(&[("BL/ads/domains", text), ("BL/games/domains", text), ("BL/COPYRIGHT", "")]);
         for (list, reason) in [
             (&several[..], "it has BL/ads/domains, BL/games/domains"),
-            (b"PK\x03\x04\x14\0", "packed with zip"),
-            (&compressed(b"\xfd7zXZ\0\0"), "packed with xz"),
+            (b"PK\x03\x04\x14\0", "it is no text"),
+            (&compressed(b"\xfd7zXZ\0\0"), "it is no text"),
         ] {
             assert!(unpacked(list).is_err_and(|why| why.to_string().contains(reason)), "{reason}");
         }

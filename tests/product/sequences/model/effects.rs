@@ -113,7 +113,7 @@ impl Prediction {
         // The properties are in the catalog zone, and a consumed catalog has members.
         self.leave_open(&["property", "secondary"], "");
         if scope == "rpz." {
-            self.leave_open(&["rule"], "");
+            self.leave_open(&["rule", "device-rule"], "");
         }
     }
 
@@ -166,7 +166,7 @@ impl Prediction {
                 self.put("zone", &scope(origin), "", "");
                 self.leave_open(&["record"], &scope(origin));
             }
-            ["zone", "rollback" | "undo", "rpz" | "rpz.", ..] => self.leave_open(&["rule"], ""),
+            ["zone", "rollback" | "undo", "rpz" | "rpz.", ..] => self.leave_open(&["rule", "device-rule"], ""),
             ["zone", "rollback" | "undo", origin, ..] => {
                 self.leave_open(&["record"], &scope(origin));
                 self.leave_open(&["rule", "property"], "");

@@ -6,7 +6,7 @@ use crate::tables::{Field, Kind, Role};
 
 /// Its row has no effect. An unknown table would be reported as that of a later release.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(in crate::tables) struct Format {}
+pub(crate) struct Format {}
 
 impl Kind for Format {
     const TABLE: &str = "format";
