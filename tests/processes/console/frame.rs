@@ -44,9 +44,7 @@ fn the_links_of_the_first_page_and_the_search_lead_to_their_subjects() {
     browser.await_text("Records", "192.0.2.7");
     assert!(!browser.shows("Records", "192.0.2.80"));
     follow(&browser, "banner > 1 *", "#dashboard", "Recent changes");
-    // The URLs of earlier releases.
-    visit(&browser, "changes?text=app", "app.example.test");
-    visit(&browser, "now", "Recent changes");
+    visit(&browser, "history?text=app", "app.example.test");
     visit(&browser, "zones?new=1", "Zones");
     browser.press("Cancel");
 

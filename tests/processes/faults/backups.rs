@@ -113,7 +113,7 @@ fn each_restore_raises_the_serials_above_all_that_were_served() {
         let serial = |origin| node.zone(origin).and_then(|zone| zone["serial"].as_u64());
         [serial(ORIGIN), serial("only.test.@inside"), serial("rpz"), of_catalog]
     };
-    for name in ["first", "second"] {
+    for (name, age_ms) in [("first", 0), ("second", 60_000)] {
         add(&node, name);
         node.told(&["record", "add", "only.test.@inside", name, "A", "10.0.0.1"]);
         node.told(&["block", &format!("{name}.example")]);
@@ -124,9 +124,13 @@ fn each_restore_raises_the_serials_above_all_that_were_served() {
         node.terminate();
         node = scene.node(name);
         assert!(run(PROGRAM, &["restore", text(&file), "--data", text(&node.data)]).status.success());
+        // The step depends on the age of the backup, so the second restore is a minute later.
+        let marker = node.data.join("restored");
+        let taken_ms: u64 = fs::read_to_string(&marker).expect("the restore has left it").parse().expect("a time");
+        fs::write(&marker, (taken_ms - age_ms).to_string()).expect("the directory is ours");
         node.start();
         until("higher serials", || serials(&node).iter().zip(&last).all(|(now, last)| last.is_some() && now > last));
-        until("the end of the restore", || !node.data.join("restored").exists());
+        until("the end of the restore", || !marker.exists());
     }
 }
 

@@ -197,8 +197,8 @@ fn upstreams_and_clients_use_encryption_and_clients_find_it() {
         scene.node("n3").flag("--cluster", "other").flag("--upstream", format!("tls://{tls}#wrong.example.net"));
     let (wrong, ..) = encrypted(&scene, wrong);
     assert!(dig(wrong.dns, &["www.corp.example"]).contains("SERVFAIL"), "the certificate has another name");
-    for command in ["upstream", "list", "status"] {
-        until("the reason", || wrong.told(&[command]).replace("\n  ", " ").contains("certificate is for another name"));
+    for command in [&["upstream", "list"][..], &["status"]] {
+        until("the reason", || wrong.told(command).replace("\n  ", " ").contains("certificate is for another name"));
     }
 
     let found = dig(first.dns, &["+short", "_dns.resolver.arpa", "SVCB"]);

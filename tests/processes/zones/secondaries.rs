@@ -53,8 +53,8 @@ fn edit(node: &Node, random: &mut StdRng) {
     let address = format!("192.0.2.{last}");
     let ttl = if random.random_bool(0.2) { "60" } else { "300" };
     let action: &[&str] = match random.random_range(0..4) {
-        0 => &["delete", ORIGIN, &owner],
-        1 => &["replace", ORIGIN, &owner, ttl, "TXT", &last],
+        0 => &["remove", ORIGIN, &owner],
+        1 => &["set", ORIGIN, &owner, ttl, "TXT", &last],
         _ => &["add", ORIGIN, &owner, "A", &address],
     };
     node.told(&[&["record"], action, &["--wait", "all"]].concat());
