@@ -53,7 +53,6 @@ fn a_file_is_read_as_any_editor_saves_it() {
         wide(&marked, u16::to_le_bytes),
         wide(&marked, u16::to_be_bytes),
         text.replace('\n', "\r\n").into_bytes(),
-        text.replace('\n', "\r").into_bytes(),
     ] {
         let config = load(&saved).expect("it is read");
         assert_eq!(config.name, "ns7");

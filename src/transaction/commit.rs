@@ -8,6 +8,7 @@ use tokio::time::Instant;
 
 use super::confirmation::{Confirmation, remaining};
 use super::diagnostic::{Diagnostic, WarningCode};
+use super::old_names::convert_edited_names;
 use super::outcome::{ChangedSet, Edited};
 use super::plan::{PartsOrigin, is_single_deployment};
 use super::saves::Saves;
@@ -78,6 +79,7 @@ impl Transactions {
         CommitOptions { wait, is_deadline, origin, lock, mut warnings }: CommitOptions<'_>,
     ) -> Result<ChangedSet, ApiError> {
         let (dry_run, began) = (transaction.dry_run, Instant::now());
+        convert_edited_names(&self.cluster.zones.load(), &mut transaction.parts);
         warnings.extend(self.plan(caller, &mut transaction, origin)?);
         if transaction.source.request.is_none() && transaction.needs_change_id() {
             transaction.source.request = source_of(&caller.in_one_change()).request;

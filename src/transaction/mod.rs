@@ -15,6 +15,7 @@ mod confirmation;
 mod diagnostic;
 mod expected;
 mod messages;
+mod old_names;
 mod options;
 mod outcome;
 mod plan;

@@ -79,8 +79,7 @@ impl Sessions {
         let mut words = text.split(' ');
         let [purpose, name, since_s, password, login_ms] = std::array::from_fn(|_| words.next().unwrap_or_default());
         let since_s: u64 = since_s.parse().ok()?;
-        // Cookies of earlier releases have no login time.
-        let login_ms = login_ms.parse().unwrap_or(since_s.saturating_mul(1000));
+        let login_ms = login_ms.parse().ok()?;
         let is_current = since_s <= now_s + CLOCKS_DIFFER_S && now_s.saturating_sub(since_s) < LIFETIME.as_secs();
         let user = decisions.users_named(name).find(|user| user.password_id() == password)?;
         let is_old = now_s.saturating_sub(since_s) > RENEWED_AFTER.as_secs();

@@ -1,18 +1,22 @@
 //! Local names as earlier releases store them: records of the policy zone `imported`.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use crate::blocking::{IMPORTED_ZONE, imported_zone, special_label};
-use crate::local::{LocalDraft, LocalEdit, LocalMatch, LocalRecord, LocalSource, is_exception};
+use crate::local::{
+    DomainMode, LocalDomain, LocalDraft, LocalEdit, LocalMatch, LocalRecord, LocalSource, is_exception,
+};
 use crate::settings::{SettingLog, strings};
-use crate::tables::Tables;
-use crate::zone::{Change, Name, NameEntry, Rdata, Record, RecordType, Zone};
+use crate::tables::{Row, Tables};
+use crate::zone::{Change, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Zone};
 
-/// The most records that are converted. Rows need far more memory than records, so a larger zone is read as it is.
-const MAX_CONVERTED: usize = 40_000;
+/// The most records that are converted at once, as in any change of local names. Rows need far more memory than records, so
+/// more of them stay in the zone until a command changes them.
+const MAX_CONVERTED: usize = 20_000;
 
 /// Whether the records of one name in a policy zone are a local name, and not a way to block or to allow it.
-pub(super) fn is_local_data<'r>(records: impl Iterator<Item = (RecordType, &'r [u8])>) -> bool {
+fn is_local_data<'r>(records: impl Iterator<Item = (RecordType, &'r [u8])>) -> bool {
     let (mut has_null, mut has_other) = (false, false);
     for (rtype, rdata) in records {
         let address = match rtype {
@@ -30,6 +34,11 @@ pub(super) fn is_local_data<'r>(records: impl Iterator<Item = (RecordType, &'r [
     has_other && !has_null
 }
 
+/// Whether an entry of a policy zone is a local name.
+pub(super) fn is_local_entry(entry: &NameEntry<'_>) -> bool {
+    is_local_data(entry.rrsets().flat_map(|rrset| rrset.rdatas().map(move |rdata| (rrset.rtype, rdata))))
+}
+
 /// Whether the target of a CNAME record is an action of RPZ, or a walled garden.
 fn is_action(target: &[u8]) -> bool {
     let actions: [&[u8]; 4] = [b"\0", b"\x08rpz-drop\0", b"\x0crpz-tcp-only\0", b"\x0crpz-passthru\0"];
@@ -37,7 +46,7 @@ fn is_action(target: &[u8]) -> bool {
 }
 
 /// Whether a zone is `imported`, and the cluster uses it as a policy zone.
-pub(super) fn is_imported(zone: &Name, tables: &Tables) -> bool {
+pub(crate) fn is_imported(zone: &Name, tables: &Tables) -> bool {
     let policies = || SettingLog::new(tables).value("resolver.policies");
     *zone == imported_zone() && strings(policies().as_deref()).any(|it| it.parse::<Name>().is_ok_and(|it| it == *zone))
 }
@@ -52,6 +61,11 @@ pub(super) fn local_name(owner: &Name) -> Option<Name> {
 /// The records that the rows have for a local name.
 pub(super) fn rows_of(name: &Name, tables: &Tables) -> Vec<Record> {
     tables.with_prefix::<LocalRecord>(&format!("{name} ")).iter().filter_map(|row| row.record()).collect()
+}
+
+/// Whether a conversion has written a row, and not a user.
+pub(super) fn is_converted(row: &Row<'_, LocalRecord>) -> bool {
+    row.author.is_none_or(|author| author.who.is_empty())
 }
 
 /// The records of `imported` for a name in wire form, if they match it better than the local names that were `found`.
@@ -76,30 +90,98 @@ pub(crate) fn closer_imported_name<'z>(
             old > new || old == new && !is_replaced
         })
     };
-    policy_entry(ORIGIN)
-        .filter(|entry| is_local_data(entry.rrsets().flat_map(|it| it.rdatas().map(move |rdata| (it.rtype, rdata)))))
-        .filter(|entry| !is_exception(*entry, name))
-        .filter(is_closer)
+    policy_entry(ORIGIN).filter(is_local_entry).filter(|entry| !is_exception(*entry, name)).filter(is_closer)
 }
 
-/// The removal of the local names from a zone, and the edit that adds them to the rows. The rows keep the RRsets that they have.
-pub(crate) fn imported_names(zone: &Zone, tables: &Tables) -> (Vec<Change>, LocalEdit) {
-    let (mut removals, mut all) = (Vec::new(), LocalEdit::default());
-    for entry in is_imported(zone.origin(), tables).then(|| zone.iter()).into_iter().flatten() {
-        let records = || entry.rrsets().flat_map(|rrset| rrset.rdatas().map(move |rdata| (rrset, rdata)));
-        let is_local = is_local_data(records().map(|(rrset, rdata)| (rrset.rtype, rdata)));
-        let Some(name) = is_local.then(|| local_name(&entry.name())).flatten() else { continue };
-        let stored = rows_of(&name, tables);
-        let is_replaced =
-            |rtype| stored.iter().any(|it| it.rtype == rtype || [it.rtype, rtype].contains(&RecordType::CNAME));
-        let added = records().filter(|(rrset, _)| !is_replaced(rrset.rtype)).map(|(rrset, rdata)| {
-            Change::Add(Record { owner: name.clone(), rtype: rrset.rtype, ttl: rrset.ttl, rdata: Rdata::new(rdata) })
-        });
+/// The removal of local names from the zone `imported`, and the edit that adds them to the rows. The rows keep the RRsets that
+/// users have written. `only` limits it to these names.
+pub fn imported_names(zone: &Zone, tables: &Tables, only: Option<&BTreeSet<&Name>>) -> (Vec<Change>, LocalEdit) {
+    if !is_imported(zone.origin(), tables) {
+        return Default::default();
+    }
+    let entries: Vec<_> = match only {
+        Some(names) => names.iter().filter_map(|name| entry_of(zone, name)).filter(is_local_entry).collect(),
+        None => zone.iter().filter(is_local_entry).take(MAX_CONVERTED + 1).collect(),
+    };
+    if entries.len() > MAX_CONVERTED {
+        return Default::default();
+    }
+    let (mut removals, mut all, mut wildcards) = (Vec::new(), LocalEdit::default(), BTreeMap::new());
+    for entry in entries {
+        let Some(name) = local_name(&entry.name()).filter(|name| !is_exception(entry, name.as_wire())) else {
+            continue;
+        };
+        let stored = tables.with_prefix::<LocalRecord>(&format!("{name} "));
+        let is_replaced = |rtype| {
+            let mut types = stored.iter().filter_map(|row| Some((row.record()?.rtype, is_converted(row))));
+            types.any(|(of_row, is_converted)| {
+                of_row == rtype && !is_converted || [of_row, rtype].contains(&RecordType::CNAME)
+            })
+        };
+        let added = records_as(&name, entry).filter(|record| !is_replaced(record.rtype)).map(Change::Add);
         let mut edit = LocalEdit { records: added.collect(), ..LocalEdit::default() };
-        if !is_exception(entry, name.as_wire()) && LocalDraft::default().apply(&edit, tables).is_ok() {
+        if is_valid(&edit, tables) {
             removals.push(Change::RemoveOwner { owner: entry.name() });
             all.records.append(&mut edit.records);
+            wildcards.extend(name.parent().filter(|_| name.is_wildcard() && stored.is_empty()).map(|it| (it, entry)));
         }
     }
-    if all.records.len() > MAX_CONVERTED { Default::default() } else { (removals, all) }
+    if !wildcards.is_empty() {
+        exempt_rules(zone, tables, &wildcards, &mut all);
+    }
+    if all.records.len() + all.domains.len() > MAX_CONVERTED { Default::default() } else { (removals, all) }
+}
+
+/// Exempts the names that have rules in the zone from the converted `wildcards`, which are listed by their domains. In the zone,
+/// the closest record decides, but local names come before all rules.
+fn exempt_rules(zone: &Zone, tables: &Tables, wildcards: &BTreeMap<Name, NameEntry<'_>>, edit: &mut LocalEdit) {
+    let wildcard_above = |name: &Name| name.parent()?.ancestors().find_map(|domain| wildcards.get(&domain));
+    let is_free = |name: &Name| rows_of(name, tables).is_empty();
+    for entry in zone.iter().filter(|entry| entry.rrsets().len() > 0) {
+        let is_rule = |name: &Name| !is_local_entry(&entry) || is_exception(entry, name.as_wire());
+        let Some(name) = local_name(&entry.name()).filter(is_rule) else { continue };
+        let domain = name.parent().filter(|_| name.is_wildcard());
+        let Some(wildcard) = wildcard_above(domain.as_ref().unwrap_or(&name)).filter(|_| is_free(&name)) else {
+            continue;
+        };
+        let mut exemption = LocalEdit::default();
+        if let Some(domain) = domain {
+            let rule_at = |name: Name| tables.get::<LocalDomain>(&name.to_string()).map(|rule| rule.mode);
+            let mode = domain.ancestors().find_map(rule_at).unwrap_or(DomainMode::Forward);
+            // A domain rule also covers the domain itself, which the wildcard rule does not.
+            if is_free(&domain) && entry_of(zone, &domain).is_none() {
+                exemption.records.extend(records_as(&domain, *wildcard).map(Change::Add));
+            }
+            exemption.domains.push(LocalDomain { name: domain, mode });
+        } else {
+            let rdata = Rdata::new(name.as_wire());
+            exemption.records.push(Change::AddDefault(RecordKey { owner: name, rtype: RecordType::CNAME, rdata }));
+        }
+        if is_valid(&exemption, tables) {
+            edit.records.append(&mut exemption.records);
+            edit.domains.append(&mut exemption.domains);
+        }
+    }
+}
+
+fn is_valid(edit: &LocalEdit, tables: &Tables) -> bool {
+    let mut draft = LocalDraft::default();
+    draft.apply(edit, tables).is_ok() && draft.finish(tables).is_ok()
+}
+
+/// The records that the zone has for a local name.
+pub(super) fn entry_of<'z>(zone: &'z Zone, name: &Name) -> Option<NameEntry<'z>> {
+    let owner = [name.as_wire().strip_suffix(b"\0")?, zone.origin().as_wire()].concat();
+    zone.get(&owner).filter(|entry| entry.rrsets().len() > 0)
+}
+
+fn records_as(name: &Name, entry: NameEntry<'_>) -> impl Iterator<Item = Record> {
+    entry.rrsets().flat_map(move |rrset| {
+        rrset.rdatas().map(move |rdata| Record {
+            owner: name.clone(),
+            rtype: rrset.rtype,
+            ttl: rrset.ttl,
+            rdata: Rdata::new(rdata),
+        })
+    })
 }

@@ -10,8 +10,8 @@
 //! | `policy` | groups, devices, lists and pauses as records of `rpz` | by a replicated edit |
 //! | `imported` | local names as records of `imported` | by a replicated edit |
 //!
-//! Replicated edits are idempotent, and run again if an old form arrives late or by an undo. `screen` refuses new records in the
-//! last two forms. `docs/internals/migration.md` has the reasons.
+//! Replicated edits are idempotent, and run again if an old form arrives late or by an undo. For the last two forms,
+//! `late_removals` applies concurrent removals, and `screen` refuses new records. `docs/internals/migration.md` has the reasons.
 
 mod aliases;
 pub(crate) mod catalog;
@@ -19,6 +19,7 @@ mod change_kinds;
 mod format_3;
 mod format_row;
 mod imported;
+mod late_removals;
 pub(crate) mod policy;
 mod screen;
 
@@ -28,9 +29,14 @@ pub use aliases::{
 pub(crate) use change_kinds::kind_from_note;
 pub use format_3::Converted;
 pub(crate) use format_row::Format;
-pub(crate) use imported::{closer_imported_name, imported_names};
+pub use imported::imported_names;
+pub(crate) use imported::{closer_imported_name, is_imported};
+pub(crate) use late_removals::{CONVERSION, late_removals};
 pub use policy::{
     IgnoredRecord, PolicyKind, PolicyRecord, PolicyRecords, PolicyRows, PolicyWriter, has_locked_url, moved_rows,
     seal_lists,
 };
-pub use screen::{has_old_forms, screen_changes, screen_zone, with_old_forms_of};
+pub use screen::{
+    converted_name, dropped_old_form, has_old_forms, is_old_form, screen_changes, screen_zone, with_old_forms_of,
+};
+pub(crate) use screen::{has_convertible_rows, is_row_owner};

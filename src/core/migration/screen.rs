@@ -1,12 +1,13 @@
 //! Keeps new records in old forms out of the zones `rpz` and `imported`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use super::imported::{is_imported, is_local_data, local_name, rows_of};
+use super::imported::{entry_of, is_imported, is_local_entry, local_name, rows_of};
 use super::policy::{PolicyRecord, PolicyRecords};
-use crate::blocking::policy_zone;
+use crate::blocking::{imported_zone, policy_zone};
 use crate::tables::Tables;
-use crate::zone::{Change, Name, Record, RecordKey, RecordType, Zone};
+use crate::zone::{Change, Name, NameEntry, Record, RecordKey, RecordType, Soa, Zone};
 
 /// Takes the additions out of an edit that only repeat a row. `stored` is the present version of the zone. The error has the command
 /// for a change that would define or change a row.
@@ -24,8 +25,10 @@ pub fn screen_changes(
         Change::AddDefault(key) => Some(key.clone()),
         _ => None,
     };
-    let new = changes.iter().filter_map(added).filter(|key| stored.is_none_or(|zone| !zone.has(key)));
-    let repeated = repeated_rows(origin, new, tables)?;
+    let before = stored.map_or_else(|| Zone::new(origin.clone(), Soa::inherited(), 0), Zone::fork);
+    let after = before.preview(changes);
+    let new = changes.iter().filter_map(added).filter(|key| !before.has(key));
+    let repeated = repeated_rows(&before, &after, new, changes.iter().filter_map(Change::owner), tables)?;
     let is_stored =
         |owner: &Name| stored.and_then(|zone| zone.get(owner.as_wire())).is_some_and(|it| it.rrsets().len() > 0);
     let has_rule = BTreeSet::from_iter(
@@ -48,14 +51,33 @@ pub fn screen_changes(
 /// The same for a whole zone that is deployed.
 pub fn screen_zone(stored: Option<&Zone>, content: &mut Zone, tables: &Tables) -> Result<(), String> {
     if may_have_old_forms(content.origin(), tables) {
-        let keys = content.to_content().records().map(|record| record.key()).collect::<Vec<_>>();
-        let new = keys.into_iter().filter(|key| stored.is_none_or(|zone| !zone.has(key)));
-        let repeated = Vec::from_iter(repeated_rows(content.origin(), new, tables)?.into_iter().map(Change::Remove));
+        let empty = Zone::new(content.origin().clone(), Soa::inherited(), 0);
+        let (before, keys) =
+            (stored.unwrap_or(&empty), Vec::from_iter(content.to_content().records().map(|it| it.key())));
+        let new = keys.iter().filter(|key| !before.has(key)).cloned();
+        let repeated = repeated_rows(before, content, new, keys.iter().map(|key| &key.owner), tables)?;
+        let repeated = Vec::from_iter(repeated.into_iter().map(Change::Remove));
         if !repeated.is_empty() {
             *content = content.preview(&repeated);
         }
     }
     Ok(())
+}
+
+/// The owner of an old form that a deployed zone has, and that was not stored.
+pub fn dropped_old_form(deployed: &Zone, stored: &Zone) -> Option<Name> {
+    let entries = [policy_zone(), imported_zone()].contains(deployed.origin()).then(|| deployed.iter())?;
+    let mut owners = entries.filter(|entry| entry.rrsets().len() > 0).map(NameEntry::name);
+    owners.find(|owner| {
+        is_old_form(deployed, owner) && stored.get(owner.as_wire()).is_none_or(|it| it.rrsets().len() == 0)
+    })
+}
+
+/// Whether the zone `rpz` has records that will become rows.
+pub(crate) fn has_convertible_rows(zone: &Arc<Zone>, tables: &Tables) -> bool {
+    let mut records = PolicyRecords::default();
+    records.advance(Some(zone));
+    records.rows(tables).convertible().next().is_some()
 }
 
 /// Whether two versions of a zone differ in old forms.
@@ -69,17 +91,18 @@ pub fn with_old_forms_of(present: &Zone, earlier: Zone, tables: &Tables) -> Zone
     if changes.is_empty() { earlier } else { earlier.preview(&changes) }
 }
 
+/// A local name that an edit of `imported` from `before` to `after` has changed, and that is a row by now. An undo of the edit
+/// would not affect it.
+pub fn converted_name(before: &Zone, after: &Zone, present: &Zone, tables: &Tables) -> Option<Name> {
+    let changes =
+        if is_imported(present.origin(), tables) { old_form_changes(before, after, tables) } else { Vec::new() };
+    let mut names = changes.iter().filter_map(Change::owner).filter_map(local_name);
+    names.find(|name| entry_of(present, name).is_none() && !rows_of(name, tables).is_empty())
+}
+
 fn old_form_changes(from: &Zone, to: &Zone, tables: &Tables) -> Vec<Change> {
-    let origin = from.origin();
-    let is_old = |owner: &Name| {
-        let is_in = |zone: &Zone| {
-            let rrsets = zone.get(owner.as_wire()).into_iter().flat_map(|entry| entry.rrsets());
-            is_old_form(origin, owner, rrsets.flat_map(|rrset| rrset.rdatas().map(move |rdata| (rrset.rtype, rdata))))
-        };
-        is_in(from) || is_in(to)
-    };
-    let mut changes = if may_have_old_forms(origin, tables) { from.diff(to) } else { Vec::new() };
-    changes.retain(|change| change.owner().is_some_and(is_old));
+    let mut changes = if may_have_old_forms(from.origin(), tables) { from.diff(to) } else { Vec::new() };
+    changes.retain(|change| change.owner().is_some_and(|owner| is_old_form(from, owner) || is_old_form(to, owner)));
     changes
 }
 
@@ -87,23 +110,37 @@ fn may_have_old_forms(origin: &Name, tables: &Tables) -> bool {
     *origin == policy_zone() || is_imported(origin, tables)
 }
 
-fn is_old_form<'r>(origin: &Name, owner: &Name, records: impl Iterator<Item = (RecordType, &'r [u8])>) -> bool {
-    match *origin == policy_zone() {
-        true => PolicyRecord::at(owner.as_wire()).is_some(),
-        false => is_local_data(records) && local_name(owner).is_some(),
+/// Whether a name is in the zone `rpz`, and its records define a group, a device, a list or a pause.
+pub(crate) fn is_row_owner(owner: &Name) -> bool {
+    PolicyRecord::at(owner.as_wire()).is_some() && owner.is_at_or_below(&policy_zone())
+}
+
+/// Whether the records of an owner in a zone define a group, a device, a list, a pause or a local name.
+pub fn is_old_form(zone: &Zone, owner: &Name) -> bool {
+    match zone.origin() {
+        origin if *origin == policy_zone() => PolicyRecord::at(owner.as_wire()).is_some(),
+        origin => {
+            *origin == imported_zone()
+                && zone.get(owner.as_wire()).is_some_and(|entry| is_local_entry(&entry))
+                && local_name(owner).is_some()
+        }
     }
 }
 
-/// The old forms among new records. The error is about the first one that the rows lack.
-fn repeated_rows(
-    origin: &Name,
+/// The old forms among the `new` records of an edit of `owners`. The error is about the first one that the rows lack.
+fn repeated_rows<'o>(
+    before: &Zone,
+    after: &Zone,
     new: impl Iterator<Item = RecordKey>,
+    mut owners: impl Iterator<Item = &'o Name>,
     tables: &Tables,
 ) -> Result<BTreeSet<RecordKey>, String> {
-    let mut by_owner = BTreeMap::<Name, Vec<RecordKey>>::new();
-    new.for_each(|key| by_owner.entry(key.owner.clone()).or_default().push(key));
-    by_owner.retain(|owner, keys| is_old_form(origin, owner, keys.iter().map(|key| (key.rtype, key.rdata.as_wire()))));
-    let keys = BTreeSet::from_iter(by_owner.into_values().flatten());
+    let (origin, keys) = (after.origin(), BTreeSet::from_iter(new.filter(|key| is_old_form(after, &key.owner))));
+    // The removal of a rule's address can leave other records, which are a local name then.
+    let has_new = BTreeSet::from_iter(keys.iter().map(|key| &key.owner));
+    if let Some(owner) = owners.find(|it| is_old_form(after, it) && !is_old_form(before, it) && !has_new.contains(it)) {
+        return Err(refusal(owner));
+    }
     let differing = if *origin != policy_zone() {
         let is_row = |key: &RecordKey| {
             let rows = local_name(&key.owner).map_or_default(|name| rows_of(&name, tables));

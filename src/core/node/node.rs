@@ -34,7 +34,6 @@ pub struct Node {
     pub(super) state: NodeState,
     pub(super) edits: Edits,
     upkeep: TableUpkeep,
-    /// The versions that were last searched for old forms.
     pub(super) scanned: ScannedVersions,
     pub(super) sync: Synchronisation,
     versions: Versions,

@@ -5,12 +5,20 @@ use super::{Command, CommandError, Declare, DirectEdit, Edit, Node, Part, Transa
 use crate::blocking::{BlockingChange, imported_zone, policy_zone};
 use crate::cluster_state::EntryChange;
 use crate::membership::CONVERSION_LEVEL;
-use crate::migration::{imported_names, screen_changes, screen_zone};
+use crate::migration::{
+    CONVERSION, has_convertible_rows, imported_names, is_imported, late_removals, screen_changes, screen_zone,
+};
 use crate::replica::{ClientRequest, EditOrigin, EditSource};
 use crate::zone::{Change, Name, Zone, catalog_name};
 
-/// The versions of the catalog, of `rpz` and of `imported`.
-pub(super) type ScannedVersions = [Option<[u8; 8]>; 3];
+/// The versions that were last searched for old forms.
+#[derive(Debug, Default)]
+pub(super) struct ScannedVersions {
+    /// Those of the catalog, of `rpz` and of `imported`.
+    last: [Option<[u8; 8]>; 3],
+    /// One of `imported` without names to convert. That zone can be large.
+    without_names: Option<[u8; 8]>,
+}
 
 impl Node {
     /// Converts the old forms, if this node is the one to do it. A concurrent removal of a record would not affect its row,
@@ -19,7 +27,7 @@ impl Node {
         let state = &self.state;
         let version = |origin: Name| Some(state.replica.serving_or_catalog(&origin)?.snapshot().version());
         let versions = [catalog_name(), policy_zone(), imported_zone()].map(version);
-        if versions == self.scanned
+        if versions == self.scanned.last
             || versions[1..] == [None, None]
             || state.level() < CONVERSION_LEVEL
             || !state.can_do_upkeep()
@@ -28,20 +36,28 @@ impl Node {
         {
             return;
         }
-        self.scanned = versions;
+        self.scanned.last = versions;
         let (state, mut conversions) = (&mut self.state, Vec::new());
+        let tables = state.tables().clone();
+        let zones = [policy_zone(), imported_zone()].into_iter().filter_map(|origin| state.replica.serving(&origin));
+        let late = Vec::from_iter(zones.flat_map(|zone| late_removals(zone, &tables)));
+        if !late.is_empty() {
+            // The conversion of late additions follows in the next version.
+            let note = "removals of converted records applied".to_owned();
+            return self.edits.enqueue(state, None, Command::system(EntryChange::Rows(late), note));
+        }
         if state.editable(&policy_zone()).is_some() && self.edits.blocking(state).rows.convertible().next().is_some() {
             conversions.push(("rows", vec![Part::Config(BlockingChange::Convert.into())]));
         }
-        let tables = state.tables().clone();
-        if let Some((removals, names)) = state.editable(&imported_zone()).map(|zone| imported_names(zone, &tables))
-            && !removals.is_empty()
-        {
-            conversions
-                .push(("names", vec![Part::records(imported_zone(), removals), EntryChange::Local(names).into()]));
+        let is_unknown = versions[2] != self.scanned.without_names && is_imported(&imported_zone(), &tables);
+        match state.editable(&imported_zone()).filter(|_| is_unknown).map(|zone| imported_names(zone, &tables, None)) {
+            Some((removals, _)) if removals.is_empty() => self.scanned.without_names = versions[2],
+            Some((removals, names)) => conversions
+                .push(("names", vec![Part::records(imported_zone(), removals), EntryChange::Local(names).into()])),
+            None => {}
         }
         for (what, parts) in conversions {
-            let request = Some(ClientRequest::of_set(&format!("conversion-{what}"), state.out.now().wall_ms));
+            let request = Some(ClientRequest::of_set(&format!("{CONVERSION}-{what}"), state.out.now().wall_ms));
             let source = EditSource { request, ..EditSource::system("records of an earlier release converted") };
             self.edits.enqueue(state, None, Command::Commit(Transaction::new(parts, source)));
         }
@@ -73,9 +89,11 @@ impl NodeState {
                 parts.iter_mut().try_for_each(|part| match part {
                     Part::Records { zone, changes, .. } => self.screen_edit(zone, changes),
                     Part::Create(content) | Part::Declare(Declare { content, .. }) => self.screen_content(content),
+                    Part::Delete(zone) => self.screen_deletion(zone),
                     _ => Ok(()),
                 })
             }
+            Command::Delete { zone, source } if is_new(source) => self.screen_deletion(zone),
             _ => Ok(()),
         }
     }
@@ -86,6 +104,19 @@ impl NodeState {
         }
         let tables = self.tables().clone();
         screen_changes(zone, self.editable(zone), changes, &tables).map_err(CommandError::Invalid)
+    }
+
+    /// Refuses to delete rows together with the zone `rpz`.
+    fn screen_deletion(&self, zone: &Name) -> Result<(), CommandError> {
+        let stored = self.replica.serving(zone).filter(|_| *zone == policy_zone() && !self.replica.is_whole(zone));
+        match stored.is_some_and(|zone| has_convertible_rows(zone.snapshot(), &self.newest_tables())) {
+            true => Err(CommandError::Invalid(
+                "the zone rpz still has groups, devices, lists or pauses as records; they are converted when all members are \
+                 upgraded and in sync"
+                    .to_owned(),
+            )),
+            false => Ok(()),
+        }
     }
 
     fn screen_content(&mut self, content: &mut Zone) -> Result<(), CommandError> {

@@ -86,15 +86,6 @@ impl Cause {
             Cause::Begun | Cause::State => None,
         }
     }
-
-    /// Like [`Cause::made`].
-    pub fn made_mut(&mut self) -> Option<&mut Authorship> {
-        match self {
-            Cause::Edit(made) => Some(made),
-            Cause::Created(made) | Cause::Switched(made) | Cause::Deleted(made) => made.as_mut(),
-            Cause::Begun | Cause::State => None,
-        }
-    }
 }
 
 impl fmt::Display for Cause {

@@ -21,6 +21,7 @@ use super::projection::project;
 use super::soa::SoaRegisters;
 use super::{Batch, Digest, Hlc, IncarnationId, Stamp, VersionVector, packed};
 use crate::codec;
+use crate::migration::is_row_owner;
 use crate::zone::{Block, Name, NameMap, RecordKey, RecordType, Rrset, Soa, Zone};
 
 /// The state of one incarnation of a zone. Cheap to clone.
@@ -357,7 +358,7 @@ impl ZoneState {
         };
         let live = packed::unpack(block, self.genesis);
         self.records -= live.record_count();
-        self.lost -= live.lost().count();
+        self.lost -= lost_records(owner, &live);
         self.accumulator.remove(packed::entry(block));
         live
     }
@@ -387,7 +388,7 @@ impl ZoneState {
     fn count_in(&mut self, owner: &Name, live: &OwnerState, shadowed: usize) {
         Arc::make_mut(&mut self.served).set_observation_marks(owner, live.observations());
         self.records += live.record_count();
-        self.lost += live.lost().count();
+        self.lost += lost_records(owner, live);
         if let Some(block) = self.served.block(owner.as_wire()).filter(|block| self.is_live(block)) {
             self.accumulator.add(packed::entry(block));
         }
@@ -411,4 +412,9 @@ impl PartialEq for ZoneState {
             && self.live_blocks().count() == other.live_blocks().count()
             && self.live_blocks().all(same)
     }
+}
+
+/// The number of declared records that an owner lacks. Those that were converted into rows are not lost.
+fn lost_records(owner: &Name, live: &OwnerState) -> usize {
+    live.lost().filter(|_| !is_row_owner(owner)).count()
 }

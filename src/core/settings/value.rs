@@ -58,7 +58,7 @@ pub struct CheckedValue {
     pub value: String,
     /// The answers that clients no longer get after the change.
     pub losses: Vec<String>,
-    /// A loss that needs no confirmation, because scripts for earlier releases give none.
+    /// A loss that needs no confirmation, because it is the purpose of the change.
     pub warning: Option<&'static str>,
 }
 

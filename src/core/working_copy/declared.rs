@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use super::file::{Accepted, FileState};
 use super::{Arrival, DirectoryKind, FileEffect, Hold, HoldReason, SavedText, WorkingCopy, soa_signature};
+use crate::migration::is_old_form;
 use crate::replica::is_declared;
 use crate::zone::{Change, Name, Zone};
 
@@ -68,7 +69,9 @@ pub(super) fn drift(declared: &Zone, served: &Zone) -> Option<String> {
         let differs = file != zone || !served.has_same_content(declared);
         return differs.then(|| format!("the file has serial {file} of this signed zone, and serial {zone} is served"));
     }
-    let changes = served.diff(declared);
+    let mut changes = served.diff(declared);
+    // A file of an earlier release can repeat rows, which the zone does not store.
+    changes.retain(|change| !matches!(change, Change::Add(record) if is_old_form(declared, &record.owner)));
     let lacks = changes.iter().filter(|change| matches!(change, Change::Add(_))).count();
     let more =
         changes.iter().filter(|change| matches!(change, Change::Remove(key) if is_declared(served, key))).count();

@@ -449,7 +449,7 @@ mod tests {
             "*.z.example.",
             r"\200.z.example.",
         ];
-        for pair in sorted.windows(2) {
+        for pair in sorted.array_windows::<2>() {
             assert!(name(pair[0]) < name(pair[1]), "{} before {}", pair[0], pair[1]);
         }
     }

@@ -106,6 +106,7 @@ impl Feature for BlockingFeature {
             warnings::of_local_names(effect),
             warnings::newly_ineffective(effect),
             warnings::ended_blocking(effect),
+            warnings::of_repeated_rows(effect),
         ]
         .concat()
     }

@@ -15,7 +15,8 @@ use crate::cluster_state::{ClusterSnapshot, EntryChange, ZoneKind};
 use crate::features::local::{answered_owner, local_matches};
 use crate::host::unix_time;
 use crate::local::{LocalRecord, LocalSettings};
-use crate::node::Part;
+use crate::migration::dropped_old_form;
+use crate::node::{Declare, Part};
 use crate::settings::strings;
 use crate::text::shell_word;
 use crate::transaction::{Diagnostic, Effect, WarningCode, pauses_message};
@@ -285,4 +286,18 @@ pub(super) fn ended_blocking(effect: &Effect<'_>) -> Vec<Diagnostic> {
         || zones.get(&origin).is_some_and(|it| rule_count(it) > 0) || !zones.state().blocking().lists.is_empty();
     let text = || format!("the rules and blocklists stop applying if resolver.policies lacks {origin}");
     WarningCode::Loss.all((is_dropped && blocks()).then(text))
+}
+
+/// A warning for each deployed file that repeats rows as records. Its author could expect that their removal has an effect.
+pub(super) fn of_repeated_rows(Effect { parts, zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
+    let warning = |part: &Part| {
+        let Part::Declare(Declare { content, .. }) = part else { return None };
+        let owner = dropped_old_form(content, zones.get(content.origin())?)?;
+        let text = format!(
+            "records such as {owner} have no effect any more, and neither has their removal; delete them from the file, and use \
+             `grapevine group`, `device`, `blocklist`, `pause` or `local`"
+        );
+        Some(WarningCode::IgnoredInput.about(content.origin(), [text]))
+    };
+    parts.iter().filter_map(warning).flatten().collect()
 }

@@ -124,7 +124,6 @@ pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
             })?;
         }
         DnssecCommand::Show(ZoneArgs { zone, control, json }) => {
-            // An earlier release ignores the filter.
             let found = control.ask(SIGNED_ZONES.call().query("origin", zone))?;
             let signed = found.iter().find(|it| it.zone.without_view() == zone.without_view());
             let unsigned = format!("the cluster does not sign {zone}; `grapevine dnssec list` shows the signed zones");

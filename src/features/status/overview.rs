@@ -111,8 +111,8 @@ impl StatusFeature {
         let have = if ignored == 1 { "has" } else { "have" };
         remarks.extend((ignored > 0).then(|| {
             format!(
-                "{} about blocking {have} no effect; `grapevine blocklist list` says why",
-                plural(ignored, "record")
+                "{} of the blocking configuration {have} no effect; `grapevine blocklist list` says why",
+                plural(ignored, "part")
             )
         }));
         overview

@@ -49,7 +49,7 @@ pub struct InheritedSettings {
 }
 
 impl Invitation {
-    /// The messages for the new machine. Earlier releases read four or seven, and open their listener if those say so.
+    /// The messages for the new machine. Release 0.2.0 reads seven, and opens its listener if those say so.
     pub(super) fn messages(&self) -> [&str; 8] {
         let InheritedSettings { is_reachable, anonymous, discover } = self.settings;
         let (is_open, is_set) = (anonymous == Some(true), if anonymous.is_some() { SET } else { UNSET });
@@ -68,7 +68,7 @@ pub struct Invited {
     pub keys: String,
     /// The names of its nodes when the invitation was made.
     pub names: Vec<String>,
-    /// Its service addresses at that time. Nodes of earlier releases do not tell them.
+    /// Its service addresses at that time.
     pub service: Vec<String>,
     /// The settings of the node that made the invitation.
     pub settings: InheritedSettings,

@@ -2,7 +2,7 @@
 //! loses its power has the last whole one.
 
 use std::fs;
-use std::io::{self};
+use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 

@@ -5,8 +5,8 @@
 //! if the file system has no such attributes.
 
 use std::collections::BTreeSet;
-use std::fs::{self};
-use std::io::{self};
+use std::fs;
+use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 

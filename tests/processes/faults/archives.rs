@@ -71,8 +71,22 @@ pub(super) fn json(node: &Node, arguments: &[&str]) -> Value {
 }
 
 /// Members that concern other nodes or the moment, or that each release words anew.
-const CHANGING: &[&str] =
-    &["digest", "same_on", "live", "ambiguous", "why", "keep", "restore", "show", "drop", "read", "read_ms", "help"];
+const CHANGING: &[&str] = &[
+    "digest",
+    "same_on",
+    "live",
+    "ambiguous",
+    "why",
+    "keep",
+    "restore",
+    "show",
+    "drop",
+    "read",
+    "read_ms",
+    "help",
+    "unknown_on",
+    "last_use",
+];
 
 /// Lists what `now` lacks or has otherwise than `before`. Releases add members to objects.
 pub(super) fn differences(place: &str, now: &Value, before: &Value) -> Vec<String> {
@@ -86,6 +100,12 @@ pub(super) fn differences(place: &str, now: &Value, before: &Value) -> Vec<Strin
         (Value::Array(now), Value::Array(before)) if now.len() == before.len() => {
             let pairs = now.iter().zip(before).enumerate();
             pairs.flat_map(|(at, (now, before))| differences(&format!("{place}[{at}]"), now, before)).collect()
+        }
+        // The paths of URLs are hidden now.
+        (Value::String(now), Value::String(before))
+            if now.strip_suffix("/…").is_some_and(|url| before.starts_with(url)) =>
+        {
+            Vec::new()
         }
         // An earlier release may not have known it.
         _ if now == before || before.is_null() => Vec::new(),

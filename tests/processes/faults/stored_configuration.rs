@@ -28,6 +28,11 @@ fn status_with(http: &str, token: &str) -> String {
     said(&run("curl", &["-s", "-o", "/dev/null", "-w", "%{http_code}", "-H", &header, &url])).trim().to_owned()
 }
 
+/// The newest entries of `now` are left out, because they are those of the conversion and of the restore.
+fn history_differences(place: &str, now: &Value, before: &Value) -> Vec<String> {
+    differences(place, &list(now)[list(now).len().saturating_sub(list(before).len())..].into(), before)
+}
+
 /// Compares the answers, the listings, the history and the validity of tokens with those of the old program.
 fn assert_whole(release: &Release, node: &Node, http: &str) {
     let mut found = Vec::new();
@@ -43,21 +48,29 @@ fn assert_whole(release: &Release, node: &Node, http: &str) {
     }
     for file in fs::read_dir(release.home.join("said")).expect("it is in the archive") {
         let file = file.expect("an entry").file_name().into_string().expect("a name");
-        let Some(subject) = file.strip_prefix("list.") else { continue };
-        let listed = |all: Value| match subject {
-            // Releases add settings.
+        let Some(subject) = file.strip_prefix("list.").filter(|subject| *subject != "change") else { continue };
+        let before = release.said_json(&file);
+        let listed = |all: &Value| match subject {
+            // Releases add settings, the conversion adds local names, and a restore raises the serials in views.
             "settings" => list(&all["settings"]).iter().filter(|it| it["change"].is_object()).cloned().collect(),
-            _ => all,
+            "local" => {
+                list(&all["records"]).iter().filter(|it| list(&before["records"]).contains(it)).cloned().collect()
+            }
+            "view" => {
+                list(&all["views"]).iter().flat_map(|it| ["name", "networks"].map(|field| it[field].clone())).collect()
+            }
+            _ => all.clone(),
         };
-        found.extend(differences(subject, &listed(json(node, &[subject, "list"])), &listed(release.said_json(&file))));
+        found.extend(differences(subject, &listed(&json(node, &[subject, "list"])), &listed(&before)));
+    }
+    if release.home.join("said/list.change").exists() {
+        let now = json(node, &["change", "list", "-n", "1000"]);
+        found.extend(history_differences("changes", &now, &release.said_json("list.change")));
     }
     for origin in release.origins() {
         let (now, before) =
             (json(node, &["zone", "log", &origin, "-n", "1000"]), release.said_json(&format!("1.log.{origin}")));
-        let (now, before) = (list(&now["entries"]), list(&before["entries"]));
-        // The newest entries are those of the conversion and of the restore.
-        let kept = &now[now.len().saturating_sub(before.len())..];
-        found.extend(differences(&origin, &kept.into(), &before.into()));
+        found.extend(history_differences(&origin, &now["entries"], &before["entries"]));
         let records =
             |text: String| Vec::from_iter(text.lines().filter(|it| !it.contains("; serial")).map(str::to_owned));
         let (now, before) = (node.told(&["zone", "show", &origin]), release.said(&format!("1.show.{origin}")));

@@ -18,7 +18,7 @@ fn records_that_make_no_sense_are_shown_and_have_no_effect() {
         assert!(lists.contains(part), "{part}: {lists}");
     }
     let status = node.told(&["status"]).split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(status.contains("2 records about blocking have no effect"), "{status}");
+    assert!(status.contains("2 parts of the blocking configuration have no effect"), "{status}");
     assert!(node.blocks(CLIENT, "ads.example", &[]));
     node.terminate();
 }

@@ -1,6 +1,7 @@
 //! Earlier releases store groups, devices, lists, pauses and local names as records. These are converted, and new ones are refused.
 
 use grapevine::cli::Exit;
+use serde_json::json;
 
 use super::fixture::*;
 use super::without_effect::assert_refused;
@@ -85,7 +86,7 @@ fn the_removal_of_a_record_on_a_partitioned_node_is_not_lost() {
     cluster.scene.world.heal();
     cluster.nodes[1].start();
     until("the conversion", || !has_records(&third));
-    assert_eq!(third.get("/v1/blocking")["active_pauses"], serde_json::json!([]));
+    assert_eq!(third.get("/v1/blocking")["active_pauses"], json!([]));
 }
 
 #[test]
@@ -123,7 +124,10 @@ fn new_records_are_refused_with_their_command_unless_they_repeat_a_row() {
     assert!(refused.exit == Exit::Refused && refused.said().contains("grapevine group add"), "{}", refused.said());
     let deployed = deploy(&format!("{HEAD}{RECORDS}more.example CNAME .\n"));
     assert!(
-        deployed.is_ok() && !has_records(node) && node.blocks("127.0.0.1", "more.example", &[]),
+        deployed.is_ok()
+            && deployed.said().contains("neither has their removal")
+            && !has_records(node)
+            && node.blocks("127.0.0.1", "more.example", &[]),
         "{}",
         deployed.said()
     );
@@ -170,6 +174,124 @@ fn the_local_names_in_imported_are_converted_and_its_rules_stay() {
     assert_refused(node, "record remove imported nas.lan", "grapevine local remove");
     node.run_all("record add imported nas.lan A 192.0.2.9\nrecord add imported more.example A 0.0.0.0");
     assert!(!node.run("zone show imported").contains(".lan"));
+}
+
+/// Like [`unconverted`], with these records in the zone `imported`.
+fn with_imported(records: &str) -> Cluster {
+    let cluster = unconverted();
+    let node = &cluster.nodes[0];
+    node.run("settings add resolver.policies imported");
+    node.save_zone("imported", &format!("{HEAD}{records}"));
+    until("the zone", || node.serial("imported").is_some());
+    cluster
+}
+
+#[test]
+fn the_rules_below_a_converted_wildcard_keep_their_reach() {
+    let cluster = with_imported(
+        "*.w.example A 192.0.2.8\nblocked.w.example CNAME .\nnull.w.example A 0.0.0.0\nreal.w.example CNAME rpz-passthru.\n\
+         *.sub.w.example CNAME .\nown.sub.w.example A 192.0.2.9\n",
+    );
+    let node = &cluster.nodes[0];
+    let answers = || {
+        ["any", "blocked", "a.blocked", "null", "real", "sub", "a.sub", "own.sub"].map(|label| {
+            let name = format!("{label}.w.example.");
+            (node.ask("127.0.0.1", &name, "A").rcode, node.lookup(&name, "A"), name)
+        })
+    };
+    let before = answers();
+    assert!(before[0].1 == ["192.0.2.8"] && before[1].0 == "NXDOMAIN", "{before:?}");
+    convert(&cluster);
+    until("the conversion", || !node.run("zone show imported").contains("192.0.2."));
+    assert_eq!(answers(), before);
+}
+
+#[test]
+fn a_local_name_that_is_still_a_record_is_edited_by_its_commands() {
+    let cluster = with_imported("nas.lan A 192.0.2.9\ntv.lan A 192.0.2.3\nold.lan A 192.0.2.4\n");
+    let node = &cluster.nodes[0];
+    node.run_all("local remove nas.lan\nlocal add tv.lan A 192.0.2.5");
+    assert!(node.lookup("nas.lan.", "A") != ["192.0.2.9"] && node.lookup("tv.lan.", "A").len() == 2);
+    node.run("undo");
+    assert_eq!([node.lookup("tv.lan.", "A"), node.lookup("old.lan.", "A")], [["192.0.2.3"], ["192.0.2.4"]]);
+}
+
+#[test]
+fn the_undo_of_an_edit_of_a_converted_name_is_refused() {
+    let cluster = with_imported("nas.lan A 192.0.2.9\nnas.lan A 192.0.2.10\n");
+    let node = &cluster.nodes[0];
+    node.run("record remove imported nas.lan A 192.0.2.10");
+    let edit = node.get("/v1/changes")[0]["id"].as_str().expect("an id").to_owned();
+    convert(&cluster);
+    until("the conversion", || node.run("local list").contains("nas.lan"));
+    assert_refused(node, &format!("undo --id {edit}"), "grapevine local set");
+}
+
+#[test]
+fn the_result_of_an_edit_decides_whether_it_writes_a_local_name() {
+    let cluster = with_imported("null.example A 0.0.0.0\n");
+    let node = &cluster.nodes[0];
+    node.run("record add imported null.example TXT blocked");
+    assert_refused(node, "record remove imported null.example A", "grapevine local add");
+}
+
+#[test]
+fn the_edits_of_a_removed_node_apply_to_the_rows_when_it_returns() {
+    let cluster = Cluster::start_each(2, |_| forwarding());
+    let ([node, late], third) = (&cluster.nodes[..], cluster.scene.world.add_node("third", &forwarding())) else {
+        unreachable!("there are two")
+    };
+    third.start();
+    until("three members", || cluster.running().all(|node| node.sees_alive(3)));
+    third.kill();
+    node.run("settings add resolver.policies imported");
+    node.save_zone("rpz", &format!("{HEAD}{RECORDS}"));
+    node.save_zone("imported", &format!("{HEAD}gone.lan A 192.0.2.1\nnas.lan A 192.0.2.2\nnas.lan A 192.0.2.3\n"));
+    until("the zones", || late.serial("rpz").is_some() && late.serial("imported").is_some());
+    late.isolate();
+    late.run_all(
+        "record remove rpz guests.rpz-group --yes\nrecord remove rpz ads.rpz-hours\nrecord remove imported gone.lan\n\
+         record remove imported nas.lan A 192.0.2.3",
+    );
+    late.kill();
+    for member in ["third", &late.name] {
+        until("the removal of the member", || node.ctl(&["member", "remove", member]).is_ok());
+    }
+    until("the conversion", || !has_records(node) && node.run("local list").contains("gone.lan"));
+    cluster.scene.world.heal();
+    late.start();
+    until("the removals", || {
+        !node.run("local list").contains("gone.lan") && !node.run("group list").contains("guests")
+    });
+    assert_eq!(node.lookup("nas.lan.", "A"), ["192.0.2.2"]);
+    let lists = node.run("blocklist list");
+    assert!(lists.contains("kids") && !lists.contains("20:00"), "{lists}");
+
+    node.run_all("local add gone.lan A 192.0.2.1\ngroup add guests 127.0.0.9");
+    cluster.scene.world.run_for(std::time::Duration::from_secs(10));
+    assert!(node.lookup("gone.lan.", "A") == ["192.0.2.1"] && node.run("group list").contains("guests"));
+}
+
+#[test]
+fn a_declared_file_with_converted_records_is_neither_held_nor_drifted() {
+    let scene = Scene::new();
+    let declared = scene.path("declared");
+    std::fs::create_dir(&declared).expect("the directory is ours");
+    std::fs::write(declared.join("rpz.zone"), format!("{HEAD}{RECORDS}")).expect("the directory is ours");
+    let node = scene.world.add_node("one", &format!("declared = [{:?}]\n{}", text(&declared), forwarding()));
+    for _ in 0..2 {
+        node.start();
+        until("the conversion", || node.serial("rpz").is_some() && !has_records(&node));
+        scene.world.run_for(std::time::Duration::from_secs(5));
+        assert_eq!((&node.status()["held"], &node.zone("rpz").expect("the zone")["drift"]), (&json!([]), &json!(0)));
+        node.terminate();
+    }
+}
+
+#[test]
+fn the_zone_rpz_is_not_deleted_while_it_has_rows() {
+    let cluster = unconverted();
+    assert_refused(&cluster.nodes[0], "zone remove rpz --yes", "are converted when");
 }
 
 #[test]

@@ -121,7 +121,7 @@ fn a_removal_a_demotion_and_a_new_password_survive_concurrent_changes_of_the_use
     };
     assert_eq!(users(&cluster.nodes[0]), ["u0 admin", "u1 admin", "u2 admin"]);
     assert!(old.iter().all(|cookie| accepts(&cluster.nodes[0], cookie)));
-    let sides = [(&["u2"][..], "person remove u0\nuser set scope u1 read"), (&["u0", "u1"], "user set scope u2 read")];
+    let sides = [(&["u2"][..], "user remove u0\nuser set scope u1 read"), (&["u0", "u1"], "user set scope u2 read")];
     let mut new = Vec::new();
     cluster.partition_with(|side, node| {
         let (users, lines) = sides[side];

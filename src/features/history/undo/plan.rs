@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
+use std::sync::Arc;
 
 use super::change::RecordedChange;
 use super::fetch::FetchedVersions;
@@ -14,8 +15,8 @@ use crate::cluster::versions;
 use crate::cluster_state::is_disposable;
 use crate::features::blocking::{broken_warning, stale_warning};
 use crate::features::history::state::HistoryFeature;
-use crate::migration::PolicyRecord;
-use crate::migration::{has_locked_url, moved_rows};
+use crate::local::LocalRecord;
+use crate::migration::{PolicyRecord, converted_name, has_locked_url, moved_rows};
 use crate::node::{Part, ZoneStatus};
 use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, Hlc, change_key, is_note};
 use crate::settings::ClusterSetting;
@@ -223,11 +224,28 @@ impl Planner<'_> {
             self.plan.warnings.extend(self.adopted_records(entry).await?);
         }
         let [before, after_it] = self.versions(zone, [before, after]).await?;
+        let zones = Arc::clone(&self.shared.cluster.zones.load());
+        let tables = zones.state().tables();
+        if let Some(name) = zones.get(zone).and_then(|present| converted_name(&before, &after_it, present, tables))
+            && !self.rows.ids(tables).iter().any(|id| id.schema().is::<LocalRecord>())
+        {
+            return Err(not_undone(format_args!(
+                "{name} was converted from records of the zone imported since; change it with `grapevine local set` or \
+                 `grapevine local remove`"
+            )));
+        }
         let (edit, mut inverse) = ((*zone == policy_zone()).then(|| before.diff(&after_it)), after_it.diff(&before));
         let later = self.shared.later_changes(zone, entry).await?;
         let (RevertedEdit { changes, stays: mut edited_since }, warning) =
             self.shared.revert([before, after_it], entry, &later, self.caller).await?;
         self.plan.warnings.extend(warning);
+        let moved =
+            edit.as_ref().zip(zones.get(zone)).map(|(edit, now)| moved_rows(tables, now, self.rows, edit, &changes));
+        if let Some(row) = moved.unwrap_or_default().first() {
+            return Err(not_undone(format_args!(
+                "{row} was converted from records of the zone rpz since; make the opposite change with its command"
+            )));
+        }
         // The repetition of an undo has nothing left to do, so that a client can retry it.
         let own = Some(change_key(&self.change.id));
         let others = later.iter().filter(|it| it.cause.made().and_then(|made| made.source.undoes()) != own);
@@ -239,8 +257,8 @@ impl Planner<'_> {
                  to revert only the other records"
             )));
         }
-        if let Some(edit) = edit {
-            self.blocking(&edit, &changes, after)?;
+        if edit.is_some() {
+            self.blocking(&changes, after)?;
         }
         let is_declaring = is_deployment && self.restores_declaration(zone, &changes, &later).await?;
         if is_deployment && !is_declaring {
@@ -256,7 +274,7 @@ impl Planner<'_> {
 
     /// Refuses to restore a URL that the cluster cannot decrypt, or to break later changes of blocking. Deletes the rules of the
     /// lists that the undo removes. The change has led to `serial` of the zone `rpz`.
-    fn blocking(&mut self, edit: &[Change], revert: &[Change], serial: u32) -> Result<(), ApiError> {
+    fn blocking(&mut self, revert: &[Change], serial: u32) -> Result<(), ApiError> {
         if revert.iter().any(|change| has_locked_url(change, &self.shared.sealer)) {
             return Err(not_undone(
                 "the URL of the list is encrypted with a cluster key that has since been rotated; use `grapevine blocklist add`",
@@ -265,11 +283,6 @@ impl Planner<'_> {
         let zones = self.shared.cluster.zones.load();
         let Some(zone) = zones.get(&policy_zone()) else { return Ok(()) };
         let now = zones.state().blocking();
-        if let Some(row) = moved_rows(zones.state().tables(), zone, self.rows, edit, revert).first() {
-            return Err(not_undone(format_args!(
-                "{row} was converted from records of the zone rpz since; make the opposite change with its command"
-            )));
-        }
         let reversals = self.rows.clone().of_policy().inverse(zones.state().tables()).map_err(not_undone)?;
         let rows = Vec::from_iter(reversals.into_iter().map(|reversal| reversal.change));
         let after = zones.state().blocking_after(&rows, revert).map_err(|error| not_undone(error.with_remedy()))?;
