@@ -142,6 +142,7 @@ fn status_of(error: &CommandError) -> StatusCode {
         | CommandError::Replaced(_)
         | CommandError::RequestReused { .. }
         | CommandError::Shrinks { .. }
+        | CommandError::Displaces(..)
         | CommandError::Outdated { .. }
         | CommandError::Changed { .. }
         | CommandError::Whole(_)

@@ -80,7 +80,7 @@ impl ErrorCode {
             CommandError::Outdated { zone: name, .. } | CommandError::Changed { owner: name, .. } => {
                 (ErrorCode::ExpectationFailed, Some(name))
             }
-            CommandError::Shrinks { .. } => (ErrorCode::WouldShrink, None),
+            CommandError::Shrinks { .. } | CommandError::Displaces(..) => (ErrorCode::WouldShrink, None),
             CommandError::RequestReused { .. } => (ErrorCode::RequestReused, None),
             CommandError::Decision(ChangeRefused::Blocking(refusal)) => match *refusal {
                 BlockingRefusal::NoRule { name: Subject::Domain(name), .. } => (ErrorCode::NoSuchRule, Some(name)),

@@ -19,12 +19,16 @@ use crate::zone::{Change, RecordKey};
 pub(crate) const CONVERSION: &str = "conversion";
 
 /// The changes of rows that the log of the zone `rpz` or `imported` calls for.
-pub(crate) fn late_removals(zone: &ZoneReplica, tables: &Tables) -> Vec<RowChange> {
+pub(crate) fn late_removals(zone: &ZoneReplica, catalog: &ZoneReplica, tables: &Tables) -> Vec<RowChange> {
     let is_conversion = |batch: &&Batch| batch.source.set().is_some_and(|set| set.starts_with(CONVERSION));
     let (conversions, others): (Vec<_>, Vec<_>) = zone.newest_batches().map(|batch| &**batch).partition(is_conversion);
+    // A command that moves a row removes its records too.
+    let has_rows = |batch: &Batch| batch.source.request.as_ref().is_some_and(|it| catalog.requested(it).is_some());
     let mut changes = Vec::new();
     for conversion in conversions {
-        let late = Vec::from_iter(others.iter().rev().filter(|batch| batch.is_concurrent_with(conversion)));
+        let late = Vec::from_iter(
+            others.iter().rev().filter(|batch| batch.is_concurrent_with(conversion) && !has_rows(batch)),
+        );
         if late.is_empty() {
             continue;
         }

@@ -37,6 +37,7 @@ pub use policy::{
     seal_lists,
 };
 pub use screen::{
-    converted_name, dropped_old_form, has_old_forms, is_old_form, screen_changes, screen_zone, with_old_forms_of,
+    converted_name, dropped_old_form, has_imported_names, has_old_forms, is_old_form, screen_changes, screen_zone,
+    with_old_forms_of,
 };
 pub(crate) use screen::{has_convertible_rows, is_row_owner};

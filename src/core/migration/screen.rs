@@ -64,6 +64,12 @@ pub fn screen_zone(stored: Option<&Zone>, content: &mut Zone, tables: &Tables) -
     Ok(())
 }
 
+/// Whether the zone `imported` still has local names.
+pub fn has_imported_names(zone: &Zone, tables: &Tables) -> bool {
+    is_imported(zone.origin(), tables)
+        && zone.iter().any(|entry| is_local_entry(&entry) && local_name(&entry.name()).is_some())
+}
+
 /// The owner of an old form that a deployed zone has, and that was not stored.
 pub fn dropped_old_form(deployed: &Zone, stored: &Zone) -> Option<Name> {
     let entries = [policy_zone(), imported_zone()].contains(deployed.origin()).then(|| deployed.iter())?;
@@ -170,5 +176,5 @@ fn refusal(owner: &Name) -> String {
         Some(_) => ("blocklists", "`grapevine blocklist add` and `grapevine blocklist remove`"),
         None => ("local names", "`grapevine local add` and `grapevine local remove`"),
     };
-    format!("{things} cannot be changed by records such as {owner}; use {commands}")
+    format!("{things} cannot be changed by records such as {owner}; leave such records out, and use {commands}")
 }

@@ -400,6 +400,9 @@ pub enum CommandError {
         /// How many records the zone has.
         records: usize,
     },
+    /// A deployed file has a CNAME or a DNAME beside records that were never declared, or the reverse.
+    #[error("it would replace records that were never declared, such as {0} {1}")]
+    Displaces(Name, RecordType),
     /// Single records of a whole zone cannot be edited.
     #[error(
         "zone {0} is made elsewhere, so single records cannot be edited here: edit it at its primary or where it is \

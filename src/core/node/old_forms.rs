@@ -21,8 +21,8 @@ pub(super) struct ScannedVersions {
 }
 
 impl Node {
-    /// Converts the old forms, if this node is the one to do it. A concurrent removal of a record would not affect its row,
-    /// so all members must be in sync.
+    /// Converts the old forms, if this node is the one to do it. All members must be in sync, because a concurrent
+    /// removal of a record applies only as long as the zone's log has it.
     pub(super) fn convert_old_forms(&mut self) {
         let state = &self.state;
         let version = |origin: Name| Some(state.replica.serving_or_catalog(&origin)?.snapshot().version());
@@ -40,7 +40,7 @@ impl Node {
         let (state, mut conversions) = (&mut self.state, Vec::new());
         let tables = state.tables().clone();
         let zones = [policy_zone(), imported_zone()].into_iter().filter_map(|origin| state.replica.serving(&origin));
-        let late = Vec::from_iter(zones.flat_map(|zone| late_removals(zone, &tables)));
+        let late = Vec::from_iter(zones.flat_map(|zone| late_removals(zone, state.replica.catalog_zone(), &tables)));
         if !late.is_empty() {
             // The conversion of late additions follows in the next version.
             let note = "removals of converted records applied".to_owned();

@@ -69,6 +69,10 @@ impl WorkingCopy {
             }
             CommandError::NotStored(_) => (Hold::new(HoldReason::NotStored, Some(hash), error.to_string()), true),
             CommandError::Shrinks { lost, records } => (Hold::shrunk(&origin, hash, *lost, *records), false),
+            CommandError::Displaces(..) => {
+                let reason = format!("{error}; to delete them: `grapevine zone approve {origin}`");
+                (Hold::new(HoldReason::Shrunk, Some(hash), reason), false)
+            }
             // The reason may be gone already.
             _ if self.file(&origin).has_news && !decides => {
                 let hold = self.file(&origin).checked_again.take();

@@ -17,7 +17,7 @@ use crate::cluster::{BlameReport, EditIndex, LogEntry, blocking, by, delta_lines
 use crate::cluster_state::ClusterSnapshot;
 use crate::features::alias::alias_comments;
 use crate::master::{PRIVATE_LINE, record_to_text, render, view_comment};
-use crate::migration::with_old_forms_of;
+use crate::migration::{has_old_forms, with_old_forms_of};
 use crate::node::Incarnation;
 use crate::replica::{HistoryEntry, HistoryPage};
 use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
@@ -212,10 +212,13 @@ pub(crate) async fn rollback(
     let from = now.soa().serial;
     let zones = ClusterSnapshot::clone(&shared.cluster.zones.load());
     let compare = move || {
+        let has_rows = has_old_forms(&now, &then, zones.state().tables());
         let then = with_old_forms_of(&now, then, zones.state().tables());
-        difference(&now, &then).map(|lines| (now.diff(&then), lines))
+        difference(&now, &then).map(|lines| (now.diff(&then), lines, has_rows))
     };
-    let (changes, lines) = blocking(compare).await??;
+    let (changes, lines, has_rows) = blocking(compare).await??;
+    let kept =
+        "groups, devices, lists, pauses and local names are not rolled back; change them with their own commands";
     let records = shared.permissions.permitted(&caller, &origin, changes)?;
     let report = RollbackReport {
         origin: origin.clone(),
@@ -223,7 +226,7 @@ pub(crate) async fn rollback(
         from,
         changes: lines,
         serial: None,
-        warnings: Vec::new(),
+        warnings: Vec::from_iter(has_rows.then(|| kept.to_owned())),
     };
     if records.is_empty() {
         return Ok(Json(report));
@@ -237,7 +240,8 @@ pub(crate) async fn rollback(
         reverts: None,
     };
     let edited = shared.apply_zone_undo(undo, &caller, dry_run).await?;
-    Ok(Json(RollbackReport { serial: (!dry_run).then_some(edited.serial), warnings: edited.warnings, ..report }))
+    let warnings = [&report.warnings[..], &edited.warnings].concat();
+    Ok(Json(RollbackReport { serial: (!dry_run).then_some(edited.serial), warnings, ..report }))
 }
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]

@@ -11,10 +11,12 @@ use serde::{Deserialize, Serialize};
 use super::state::{Ctx, LocalFeature};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, ErrorCode, Needs};
+use crate::blocking::imported_zone;
 use crate::cluster::{Notice, Problem, blocking};
 use crate::cluster_state::EntryChange;
 use crate::features::zones::{RecordVerb, RecordsRequest, shared_ttl};
 use crate::local::{DeviceName, LocalDomain, LocalEdit, LocalMatch, LocalRecord, LocalSettings, LocalSource};
+use crate::migration::has_imported_names;
 use crate::node::Part;
 use crate::tables::Tables;
 use crate::transaction::Effect;
@@ -90,13 +92,17 @@ pub(super) async fn list(
             .iter()
             .flat_map(|(domain, names)| names.iter().filter(|it| format!("{}.{}", it.host, *domain).contains(&text)));
         let (limit, mut more) = (query.limit.unwrap_or(usize::MAX), false);
+        let is_incomplete =
+            shared.cluster.zones.load().get(&imported_zone()).is_some_and(|zone| has_imported_names(zone, tables));
+        let omitted = is_incomplete
+            .then(|| "more local names are still records; `grapevine record list imported` lists them".to_owned());
         Json(LocalReport {
             records: first(records, limit, &mut more),
             domains: first(domains, limit, &mut more),
             devices: caller.may(Needs::QueryReader, None).then(|| first(devices, limit, &mut more)),
             device_domain: assigned.map(|(domain, _)| domain),
             more,
-            warnings: shared.problems().into_iter().map(|it| it.text).collect(),
+            warnings: shared.problems().into_iter().map(|it| it.text).chain(omitted).collect(),
         })
     })
     .await

@@ -9,6 +9,7 @@ use axum::extract::{Path, State};
 use super::state::Ctx;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, parse_origin};
+use crate::blocking::imported_zone;
 use crate::cluster::{Deleted, SoaReport, ZoneReport, shown_held, source_of};
 use crate::features::secondary::follow_command;
 use crate::node::{Part, Transaction, ZoneStatus};
@@ -87,8 +88,8 @@ pub(crate) async fn delete(
         shared.transactions.commit(&caller.confirmed(), transaction, None).await?.into_zone(&origin);
     let restore = match followed {
         Some(mirror) => follow_command(&mirror),
-        // A deployment would unpack a large list.
-        None if is_packed => "grapevine undo".to_owned(),
+        // A deployment would unpack a large list, and could not add the local names that `imported` can have.
+        None if is_packed || origin == imported_zone() => "grapevine undo".to_owned(),
         None => format!("grapevine zone show {origin} --at {serial} | grapevine apply {origin} -"),
     };
     let warning = expected.into_iter().chain(recreated).chain(warnings).reduce(|one, other| format!("{one}; {other}"));

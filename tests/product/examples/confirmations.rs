@@ -216,3 +216,21 @@ fn indirect_losses_need_a_confirmation_and_appear_in_dry_runs() {
     let pending = node.ctl(&["settings", "add", "dns.also-notify", "192.0.2.7#later"]);
     assert!(pending.is_ok() && pending.said().contains("no such TSIG key"), "{}", pending.said());
 }
+
+#[test]
+fn a_declared_file_is_held_before_it_replaces_records_that_were_never_declared() {
+    let scene = Scene::new();
+    let (directory, head) =
+        (scene.path("declared"), "@ 60 SOA ns.example.net. h 1 2h 15m 2w 5m\n@ 60 NS ns.example.net.\n");
+    fs::create_dir(&directory).expect("writable");
+    fs::write(directory.join("a.test.zone"), head).expect("writable");
+    let node = scene.world.add_node("one", &format!("declared = [{:?}]", text(&directory)));
+    node.start();
+    until("the zone", || node.serial("a.test").is_some());
+    node.run("record add a.test own A 192.0.2.2");
+    fs::write(directory.join("a.test.zone"), format!("{head}own 60 CNAME x.example.net.\n")).expect("writable");
+    until("the held file", || node.status()["held"].to_string().contains("such as own.a.test. A"));
+    assert_eq!(node.lookup("own.a.test", "A"), ["192.0.2.2"]);
+    node.run("zone approve a.test");
+    assert_eq!(node.lookup("own.a.test", "CNAME"), ["x.example.net."]);
+}

@@ -147,7 +147,7 @@ fn the_commands_for_the_zone_rpz_leave_the_rows_alone() {
     node.run_all("block later.example\ngroup remove guests\ngroup add kids 127.0.0.4");
     let before = rows(node);
     assert_refused(node, &format!("zone undo rpz {}", node.serial("rpz").expect("a serial")), "grapevine undo --id");
-    node.run(&format!("zone rollback rpz {first} --yes"));
+    assert!(node.ctl(&["zone", "rollback", "rpz", &first.to_string(), "--yes"]).said().contains("are not rolled back"));
     assert!(!node.blocks("127.0.0.1", "later.example", &[]) && !has_records(node));
     node.run("zone remove rpz --yes");
     assert!(rows(node) == before && is_blocked(node, 4) && !node.blocks("127.0.0.1", "ads.example", &[]));
@@ -210,6 +210,7 @@ fn the_rules_below_a_converted_wildcard_keep_their_reach() {
 fn a_local_name_that_is_still_a_record_is_edited_by_its_commands() {
     let cluster = with_imported("nas.lan A 192.0.2.9\ntv.lan A 192.0.2.3\nold.lan A 192.0.2.4\n");
     let node = &cluster.nodes[0];
+    assert!(node.ctl(&["local", "list"]).said().contains("grapevine record list imported"));
     node.run_all("local remove nas.lan\nlocal add tv.lan A 192.0.2.5");
     assert!(node.lookup("nas.lan.", "A") != ["192.0.2.9"] && node.lookup("tv.lan.", "A").len() == 2);
     node.run("undo");

@@ -126,6 +126,11 @@ impl NodeState {
         if is_cut_short(lost, records) && !declare.may_shrink {
             return Err(CommandError::Shrinks { lost, records });
         }
+        // A client is asked instead.
+        let needs_approval = source.origin == EditOrigin::File && !declare.may_shrink;
+        if let Some(record) = declared.displaced.first().filter(|_| needs_approval) {
+            return Err(CommandError::Displaces(record.owner.clone(), record.rtype));
+        }
         Ok(declared)
     }
 }

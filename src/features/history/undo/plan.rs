@@ -243,7 +243,8 @@ impl Planner<'_> {
             edit.as_ref().zip(zones.get(zone)).map(|(edit, now)| moved_rows(tables, now, self.rows, edit, &changes));
         if let Some(row) = moved.unwrap_or_default().first() {
             return Err(not_undone(format_args!(
-                "{row} was converted from records of the zone rpz since; make the opposite change with its command"
+                "{row} was converted from records of the zone rpz since; change it with `grapevine group`, `device`, \
+                 `blocklist` or `pause`"
             )));
         }
         // The repetition of an undo has nothing left to do, so that a client can retry it.
