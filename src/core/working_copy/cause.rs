@@ -20,7 +20,7 @@ pub enum WriteObstacle {
 pub enum HoldReason {
     /// The file has errors.
     Errors,
-    /// So many records of the zone are missing from it that it may have been cut off.
+    /// It would delete records that were never declared, or so many that it may have been cut off.
     Shrunk,
     /// It does not exist.
     Missing,
