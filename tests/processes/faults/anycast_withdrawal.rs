@@ -88,7 +88,9 @@ impl World {
 
     /// The number of nodes with failing upstreams, in the status of one.
     fn failing_upstreams(&self, site: usize) -> usize {
-        self.nodes[site].status()["overview"]["problems"].to_string().matches("does not answer").count()
+        let status = self.nodes[site].status();
+        let problems = status["overview"]["problems"].as_array().expect("a list");
+        problems.iter().filter(|problem| word(&problem["text"]).contains("does not answer")).count()
     }
 
     fn client(&self, site: usize) -> Client {
