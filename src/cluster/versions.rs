@@ -10,7 +10,7 @@ use super::handle::Cluster;
 use crate::admin::ApiError;
 use crate::host::spawn_blocking;
 use crate::master::record_to_text;
-use crate::migration::{remove_former_alias_addresses, without_alias_addresses};
+use crate::migration::{remove_former_alias_addresses, without_alias_addresses, without_list_secret};
 use crate::ports::{HistoryRequest, read_history};
 use crate::replica::{HistoryEntry, HistoryPage, HistoryQuery, HistoryWalk, Unreachable};
 use crate::zone::{Name, Record, RecordType, Zone, ZoneDelta, catalog_name, served_serial};
@@ -175,7 +175,8 @@ pub(crate) fn delta_lines(origin: &Name, delta: &ZoneDelta, most: usize) -> (Vec
     // `-` before `+` within an RRset.
     records.sort_by_key(|(record, sign)| (record.owner.clone(), record.rtype, *sign == '+', record.rdata.clone()));
     let count = (lines.len() + records.len()) as u64;
-    lines.extend(records.into_iter().map(|(record, sign)| (record.clone(), sign)).take(most));
+    let shown = |record: &Record| without_list_secret(record).unwrap_or_else(|| record.clone());
+    lines.extend(records.into_iter().map(|(record, sign)| (shown(record), sign)).take(most));
     lines.truncate(most);
     (lines.iter().map(|(record, sign)| format!("{sign}{}", record_to_text(record))).collect(), count)
 }

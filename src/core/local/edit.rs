@@ -7,6 +7,8 @@ use crate::master::{MAX_TTL, rdata_to_text};
 use crate::tables::{Kind, RowChange, RowDelta, Tables, Trouble};
 use crate::zone::{Change, Name, RecordKey, RecordType, ViewName};
 
+/// The most records and domains that one change adds. Other edits of the node wait for it.
+pub const MAX_ADDED_RECORDS: usize = 20_000;
 /// The most bytes in the records of one name, so that each RRset fits into a response.
 const MAX_NAME_BYTES: usize = 60_000;
 /// The bytes of a record in a response, besides its rdata.

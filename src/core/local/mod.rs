@@ -12,7 +12,9 @@ mod table;
 mod tests;
 
 pub use device_names::{DeviceName, DeviceRecords, NameRefusal, assign_device_names, device_records, lease_changes};
-pub use edit::{LocalDraft, LocalEdit, LocalRefusal, check_local_record, check_undo, statements_of_undo};
+pub use edit::{
+    LocalDraft, LocalEdit, LocalRefusal, MAX_ADDED_RECORDS, check_local_record, check_undo, statements_of_undo,
+};
 pub use index::LocalNames;
 pub use lookup::{LocalMatch, LocalSettings, LocalSource, has_addresses, is_exception};
 pub use table::{DEFAULT_TTL, DomainMode, Lease, LocalDomain, LocalRecord, LocalStatement};

@@ -1,42 +1,28 @@
 //! Local names as earlier releases store them: records of the policy zone `imported`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
 
 use crate::blocking::{IMPORTED_ZONE, imported_zone, special_label};
 use crate::local::{
-    DomainMode, LocalDomain, LocalDraft, LocalEdit, LocalMatch, LocalRecord, LocalSource, is_exception,
+    DomainMode, LocalDomain, LocalDraft, LocalEdit, LocalMatch, LocalRecord, LocalSource, MAX_ADDED_RECORDS,
+    is_exception,
 };
 use crate::settings::{SettingLog, strings};
 use crate::tables::{Row, Tables};
-use crate::zone::{Change, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Zone};
-
-/// The most records that are converted at once, as in any change of local names. Rows need far more memory than records, so
-/// more of them stay in the zone until a command changes them.
-const MAX_CONVERTED: usize = 20_000;
+use crate::zone::{Change, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Zone, address_in};
 
 /// Whether the records of one name in a policy zone are a local name, and not a way to block or to allow it.
-fn is_local_data<'r>(records: impl Iterator<Item = (RecordType, &'r [u8])>) -> bool {
+pub(super) fn is_local_entry(entry: &NameEntry<'_>) -> bool {
     let (mut has_null, mut has_other) = (false, false);
-    for (rtype, rdata) in records {
-        let address = match rtype {
-            RecordType::A => <[u8; 4]>::try_from(rdata).ok().map(IpAddr::from),
-            RecordType::AAAA => <[u8; 16]>::try_from(rdata).ok().map(IpAddr::from),
-            RecordType::CNAME => return !is_action(rdata),
-            _ => None,
-        };
-        match address {
+    for (rtype, rdata) in entry.rrsets().flat_map(|rrset| rrset.rdatas().map(move |rdata| (rrset.rtype, rdata))) {
+        match address_in(rtype, rdata) {
+            _ if rtype == RecordType::CNAME => return !is_action(rdata),
             Some(address) if address.is_unspecified() || address.is_loopback() => has_null = true,
             Some(_) => return true,
             None => has_other = true,
         }
     }
     has_other && !has_null
-}
-
-/// Whether an entry of a policy zone is a local name.
-pub(super) fn is_local_entry(entry: &NameEntry<'_>) -> bool {
-    is_local_data(entry.rrsets().flat_map(|rrset| rrset.rdatas().map(move |rdata| (rrset.rtype, rdata))))
 }
 
 /// Whether the target of a CNAME record is an action of RPZ, or a walled garden.
@@ -58,9 +44,14 @@ pub(super) fn local_name(owner: &Name) -> Option<Name> {
     (!is_general && special_label(owner.as_wire(), &imported_zone()).is_none()).then_some(name)
 }
 
+/// The rows of a local name.
+pub(super) fn stored_rows<'t>(name: &Name, tables: &'t Tables) -> Vec<Row<'t, LocalRecord>> {
+    tables.with_prefix(&format!("{name} "))
+}
+
 /// The records that the rows have for a local name.
 pub(super) fn rows_of(name: &Name, tables: &Tables) -> Vec<Record> {
-    tables.with_prefix::<LocalRecord>(&format!("{name} ")).iter().filter_map(|row| row.record()).collect()
+    stored_rows(name, tables).iter().filter_map(|row| row.record()).collect()
 }
 
 /// Whether a conversion has written a row, and not a user.
@@ -95,15 +86,17 @@ pub(crate) fn closer_imported_name<'z>(
 
 /// The removal of local names from the zone `imported`, and the edit that adds them to the rows. The rows keep the RRsets that
 /// users have written. `only` limits it to these names.
+///
+/// Rows need far more memory than records. So more than [`MAX_ADDED_RECORDS`] stay in the zone until a command changes them.
 pub fn imported_names(zone: &Zone, tables: &Tables, only: Option<&BTreeSet<&Name>>) -> (Vec<Change>, LocalEdit) {
     if !is_imported(zone.origin(), tables) {
         return Default::default();
     }
     let entries: Vec<_> = match only {
         Some(names) => names.iter().filter_map(|name| entry_of(zone, name)).filter(is_local_entry).collect(),
-        None => zone.iter().filter(is_local_entry).take(MAX_CONVERTED + 1).collect(),
+        None => zone.iter().filter(is_local_entry).take(MAX_ADDED_RECORDS + 1).collect(),
     };
-    if entries.len() > MAX_CONVERTED {
+    if entries.len() > MAX_ADDED_RECORDS {
         return Default::default();
     }
     let (mut removals, mut all, mut wildcards) = (Vec::new(), LocalEdit::default(), BTreeMap::new());
@@ -111,7 +104,7 @@ pub fn imported_names(zone: &Zone, tables: &Tables, only: Option<&BTreeSet<&Name
         let Some(name) = local_name(&entry.name()).filter(|name| !is_exception(entry, name.as_wire())) else {
             continue;
         };
-        let stored = tables.with_prefix::<LocalRecord>(&format!("{name} "));
+        let stored = stored_rows(&name, tables);
         let is_replaced = |rtype| {
             let mut types = stored.iter().filter_map(|row| Some((row.record()?.rtype, is_converted(row))));
             types.any(|(of_row, is_converted)| {
@@ -129,7 +122,7 @@ pub fn imported_names(zone: &Zone, tables: &Tables, only: Option<&BTreeSet<&Name
     if !wildcards.is_empty() {
         exempt_rules(zone, tables, &wildcards, &mut all);
     }
-    if all.records.len() + all.domains.len() > MAX_CONVERTED { Default::default() } else { (removals, all) }
+    if all.records.len() + all.domains.len() > MAX_ADDED_RECORDS { Default::default() } else { (removals, all) }
 }
 
 /// Exempts the names that have rules in the zone from the converted `wildcards`, which are listed by their domains. In the zone,

@@ -31,13 +31,14 @@ pub use format_3::Converted;
 pub(crate) use format_row::Format;
 pub use imported::imported_names;
 pub(crate) use imported::{closer_imported_name, is_imported};
+pub use late_removals::late_removal_set;
 pub(crate) use late_removals::{CONVERSION, late_removals};
 pub use policy::{
     IgnoredRecord, PolicyKind, PolicyRecord, PolicyRecords, PolicyRows, PolicyWriter, has_locked_url, moved_rows,
-    seal_lists,
+    seal_lists, without_list_secret, without_list_secrets,
 };
 pub use screen::{
-    converted_name, dropped_old_form, has_imported_names, has_old_forms, is_old_form, screen_changes, screen_zone,
-    with_old_forms_of,
+    converted_name, dropped_old_form, has_imported_names, has_old_forms, is_old_form, is_screened, screen_changes,
+    screen_zone, with_old_forms_of,
 };
 pub(crate) use screen::{has_convertible_rows, is_row_owner};

@@ -72,7 +72,7 @@ pub fn has_imported_names(zone: &Zone, tables: &Tables) -> bool {
 
 /// The owner of an old form that a deployed zone has, and that was not stored.
 pub fn dropped_old_form(deployed: &Zone, stored: &Zone) -> Option<Name> {
-    let entries = [policy_zone(), imported_zone()].contains(deployed.origin()).then(|| deployed.iter())?;
+    let entries = is_screened(deployed.origin()).then(|| deployed.iter())?;
     let mut owners = entries.filter(|entry| entry.rrsets().len() > 0).map(NameEntry::name);
     owners.find(|owner| {
         is_old_form(deployed, owner) && stored.get(owner.as_wire()).is_none_or(|it| it.rrsets().len() == 0)
@@ -91,10 +91,11 @@ pub fn has_old_forms(one: &Zone, other: &Zone, tables: &Tables) -> bool {
     !old_form_changes(one, other, tables).is_empty()
 }
 
-/// An earlier version of a zone with the old forms of the present one, so that a rollback leaves the rows alone.
-pub fn with_old_forms_of(present: &Zone, earlier: Zone, tables: &Tables) -> Zone {
-    let changes = old_form_changes(&earlier, present, tables);
-    if changes.is_empty() { earlier } else { earlier.preview(&changes) }
+/// An earlier version of a zone with the old forms of the present one, so that a rollback leaves the rows alone. `None` if it has
+/// the same ones.
+pub fn with_old_forms_of(present: &Zone, earlier: &Zone, tables: &Tables) -> Option<Zone> {
+    let changes = old_form_changes(earlier, present, tables);
+    (!changes.is_empty()).then(|| earlier.preview(&changes))
 }
 
 /// A local name that an edit of `imported` from `before` to `after` has changed, and that is a row by now. An undo of the edit
@@ -112,6 +113,11 @@ fn old_form_changes(from: &Zone, to: &Zone, tables: &Tables) -> Vec<Change> {
     changes
 }
 
+/// Whether a zone is `rpz` or `imported`. It spares the edits of other zones the cost of reading the tables.
+pub fn is_screened(origin: &Name) -> bool {
+    *origin == policy_zone() || *origin == imported_zone()
+}
+
 fn may_have_old_forms(origin: &Name, tables: &Tables) -> bool {
     *origin == policy_zone() || is_imported(origin, tables)
 }
@@ -124,7 +130,7 @@ pub(crate) fn is_row_owner(owner: &Name) -> bool {
 /// Whether the records of an owner in a zone define a group, a device, a list, a pause or a local name.
 pub fn is_old_form(zone: &Zone, owner: &Name) -> bool {
     match zone.origin() {
-        origin if *origin == policy_zone() => PolicyRecord::at(owner.as_wire()).is_some(),
+        origin if *origin == policy_zone() => is_row_owner(owner),
         origin => {
             *origin == imported_zone()
                 && zone.get(owner.as_wire()).is_some_and(|entry| is_local_entry(&entry))

@@ -6,7 +6,8 @@ use crate::blocking::{BlockingChange, imported_zone, policy_zone};
 use crate::cluster_state::EntryChange;
 use crate::membership::CONVERSION_LEVEL;
 use crate::migration::{
-    CONVERSION, has_convertible_rows, imported_names, is_imported, late_removals, screen_changes, screen_zone,
+    CONVERSION, has_convertible_rows, imported_names, is_imported, is_screened, late_removals, screen_changes,
+    screen_zone,
 };
 use crate::replica::{ClientRequest, EditOrigin, EditSource};
 use crate::zone::{Change, Name, Zone, catalog_name};
@@ -39,12 +40,13 @@ impl Node {
         self.scanned.last = versions;
         let (state, mut conversions) = (&mut self.state, Vec::new());
         let tables = state.tables().clone();
-        let zones = [policy_zone(), imported_zone()].into_iter().filter_map(|origin| state.replica.serving(&origin));
-        let late = Vec::from_iter(zones.flat_map(|zone| late_removals(zone, state.replica.catalog_zone(), &tables)));
-        if !late.is_empty() {
-            // The conversion of late additions follows in the next version.
-            let note = "removals of converted records applied".to_owned();
-            return self.edits.enqueue(state, None, Command::system(EntryChange::Rows(late), note));
+        let (catalog, wall_ms) = (state.replica.catalog_zone(), state.out.now().wall_ms);
+        let mut zones =
+            [policy_zone(), imported_zone()].into_iter().filter_map(|origin| state.replica.serving(&origin));
+        if let Some((rows, source)) = zones.find_map(|zone| late_removals(zone, catalog, &tables, wall_ms)) {
+            // The other edits and the conversion of late additions follow in the next versions.
+            let transaction = Transaction::new(vec![EntryChange::Rows(rows).into()], source);
+            return self.edits.enqueue(state, None, Command::Commit(transaction));
         }
         if state.editable(&policy_zone()).is_some() && self.edits.blocking(state).rows.convertible().next().is_some() {
             conversions.push(("rows", vec![Part::Config(BlockingChange::Convert.into())]));
@@ -57,7 +59,7 @@ impl Node {
             None => {}
         }
         for (what, parts) in conversions {
-            let request = Some(ClientRequest::of_set(&format!("{CONVERSION}-{what}"), state.out.now().wall_ms));
+            let request = Some(ClientRequest::of_set(&format!("{CONVERSION}-{what}"), wall_ms));
             let source = EditSource { request, ..EditSource::system("records of an earlier release converted") };
             self.edits.enqueue(state, None, Command::Commit(Transaction::new(parts, source)));
         }
@@ -126,9 +128,4 @@ impl NodeState {
         let tables = self.tables().clone();
         screen_zone(self.editable(content.origin()), content, &tables).map_err(CommandError::Invalid)
     }
-}
-
-/// Spares the edits of other zones the cost of reading the tables.
-fn is_screened(zone: &Name) -> bool {
-    *zone == policy_zone() || *zone == imported_zone()
 }

@@ -51,7 +51,7 @@ pub(crate) struct Register {
     pub(super) instance: String,
     pub(crate) field: String,
     /// The element in JSON, if the field is a list.
-    pub(super) element: Option<String>,
+    pub(crate) element: Option<String>,
 }
 
 impl Register {

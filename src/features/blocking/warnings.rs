@@ -15,12 +15,12 @@ use crate::cluster_state::{ClusterSnapshot, EntryChange, ZoneKind};
 use crate::features::local::{answered_owner, local_matches};
 use crate::host::unix_time;
 use crate::local::{LocalRecord, LocalSettings};
-use crate::migration::dropped_old_form;
+use crate::migration::{dropped_old_form, is_old_form, is_screened};
 use crate::node::{Declare, Part};
 use crate::settings::strings;
 use crate::text::shell_word;
-use crate::transaction::{Diagnostic, Effect, WarningCode, pauses_message};
-use crate::zone::{Name, Zone};
+use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect, pauses_message};
+use crate::zone::{Name, Record, Zone};
 
 /// The most overriding rules that an outcome names.
 pub(super) const MAX_WARNINGS: usize = 10;
@@ -189,7 +189,7 @@ fn unblockable(zones: &ClusterSnapshot, settings: &LocalSettings, rules: &[NewRu
 }
 
 /// The block rules for local names, if one of the two is new. The local name comes first.
-pub(super) fn of_local_names(Effect { parts, before, zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
+pub(super) fn of_local_names(Effect { parts, before, zones, edits, .. }: &Effect<'_>) -> Vec<Diagnostic> {
     let owners = |change: &EntryChange| match change {
         EntryChange::Local(edit) => Vec::from_iter(edit.added_owners().map(Name::without_view)),
         EntryChange::Undo { rows, .. } => {
@@ -205,11 +205,25 @@ pub(super) fn of_local_names(Effect { parts, before, zones, .. }: &Effect<'_>) -
         let now = blocked_among(zones, &all);
         blocked.extend(&now - &blocked_among(before, &now));
     }
-    // Routes only limit wildcards, and these names have records of their own.
+    if parts.iter().all(|part| part.blocking_change().is_none())
+        && zones.state().tables().all::<LocalRecord>().next().is_some()
+    {
+        blocked.extend(edits.iter().flat_map(added_rules).take(MAX_LOOKUPS));
+    }
+    // Routes only limit wildcards, and most of these names have records of their own.
     let settings = LocalSettings::default();
     let answered = blocked.iter().filter_map(|name| answered_owner(zones, &settings, name));
-    let texts = answered.take(MAX_WARNINGS).map(|name| precedence_of(&name));
+    let texts = BTreeSet::from_iter(answered).into_iter().take(MAX_WARNINGS).map(|name| precedence_of(&name));
     WarningCode::Overridden.about(&policy_zone(), texts).into_iter().map(Diagnostic::restricted).collect()
+}
+
+/// The names that new records of the zones `rpz` and `imported` block.
+fn added_rules(edit: &ZoneEffect<'_>) -> Vec<Name> {
+    let origin = edit.zone.origin();
+    let added = if is_screened(origin) { edit.added() } else { Vec::new() };
+    let blocks = |it: &Record| !is_old_form(&edit.zone, &it.owner) && it.rdata.as_wire() != b"\x0crpz-passthru\0";
+    let name = |it: Record| it.owner.to_string().strip_suffix(&origin.to_string())?.parse().ok();
+    added.into_iter().filter(blocks).filter_map(name).collect()
 }
 
 pub(super) fn precedence_of(name: &Name) -> String {

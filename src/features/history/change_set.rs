@@ -228,17 +228,19 @@ impl HistoryFeature {
         for change in request.changes {
             parts.extend(self.part(change, caller, &mut draft).await?);
         }
+        // A dry run reports the losses that would need a confirmation.
+        let previewer = request.dry_run.then(|| caller.confirmed());
         for (key, changes) in draft.settings {
-            let checked = self.settings.check_changes(&key, &changes, caller).await;
+            let checked = self.settings.check_changes(&key, &changes, previewer.as_ref().unwrap_or(caller)).await;
             // The first attempt can have removed the element that the retry does not find.
             if checked.is_err() && has_id && self.is_stored(caller, source.clone()).await? {
                 continue;
             }
             let checked = checked?;
             draft.warnings.extend(checked.warning);
-            draft
-                .warnings
-                .extend(WarningCode::AffectsClients.all(checked.losses.into_iter().filter(|_| request.dry_run)));
+            let code =
+                if ChangeSetting::accept_loss(&changes) { WarningCode::AffectsClients } else { WarningCode::Loss };
+            draft.warnings.extend(code.all(checked.losses.into_iter().filter(|_| request.dry_run)));
             parts.extend(checked.entry.map(|change| Part::Config(change.into())));
         }
         let settings = Vec::from_iter(parts.iter().filter_map(setting_of).filter(|_| request.wait == WaitFor::All));

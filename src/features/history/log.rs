@@ -17,7 +17,7 @@ use crate::cluster::{BlameReport, EditIndex, LogEntry, blocking, by, delta_lines
 use crate::cluster_state::ClusterSnapshot;
 use crate::features::alias::alias_comments;
 use crate::master::{PRIVATE_LINE, record_to_text, render, view_comment};
-use crate::migration::{has_old_forms, with_old_forms_of};
+use crate::migration::{with_old_forms_of, without_list_secrets};
 use crate::node::Incarnation;
 use crate::replica::{HistoryEntry, HistoryPage};
 use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
@@ -169,6 +169,7 @@ pub(crate) async fn show(
         }
         None => versions(&shared.cluster, &origin, [query.at]).await?,
     };
+    zone = without_list_secrets(zone);
     zone.is_marked_private = is_private;
     let zones = shared.cluster.zones.load().zones().clone();
     streamed(JSON, move |out| {
@@ -212,8 +213,8 @@ pub(crate) async fn rollback(
     let from = now.soa().serial;
     let zones = ClusterSnapshot::clone(&shared.cluster.zones.load());
     let compare = move || {
-        let has_rows = has_old_forms(&now, &then, zones.state().tables());
-        let then = with_old_forms_of(&now, then, zones.state().tables());
+        let with_rows = with_old_forms_of(&now, &then, zones.state().tables());
+        let (has_rows, then) = (with_rows.is_some(), with_rows.unwrap_or(then));
         difference(&now, &then).map(|lines| (now.diff(&then), lines, has_rows))
     };
     let (changes, lines, has_rows) = blocking(compare).await??;

@@ -15,7 +15,9 @@ use crate::blocking::imported_zone;
 use crate::cluster::{Notice, Problem, blocking};
 use crate::cluster_state::EntryChange;
 use crate::features::zones::{RecordVerb, RecordsRequest, shared_ttl};
-use crate::local::{DeviceName, LocalDomain, LocalEdit, LocalMatch, LocalRecord, LocalSettings, LocalSource};
+use crate::local::{
+    DeviceName, LocalDomain, LocalEdit, LocalMatch, LocalRecord, LocalSettings, LocalSource, MAX_ADDED_RECORDS,
+};
 use crate::migration::has_imported_names;
 use crate::node::Part;
 use crate::tables::Tables;
@@ -27,8 +29,6 @@ use crate::observation::OwnName;
 use crate::tables::Kind;
 use crate::zone::{Change, Name, Record, RecordType, ViewName, ZoneSet};
 
-/// The most records and domains that one change adds. Other edits of the node wait for it.
-pub(crate) const MAX_RECORDS: usize = 20_000;
 /// The most warnings of one kind.
 const MAX_WARNINGS: usize = 10;
 
@@ -123,8 +123,8 @@ impl LocalRequest {
             false => blocking(move || lines.parse(&Name::root())).await??.changes,
         };
         let edit = LocalEdit { records, domains, removed_domains };
-        if edit.added_names().count() > MAX_RECORDS {
-            let message = format!("one change adds at most {MAX_RECORDS} local names; split it, or use a zone");
+        if edit.added_names().count() > MAX_ADDED_RECORDS {
+            let message = format!("one change adds at most {MAX_ADDED_RECORDS} local names; split it, or use a zone");
             return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
         }
         Ok(edit)

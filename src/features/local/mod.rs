@@ -7,5 +7,5 @@ mod jobs;
 mod state;
 
 pub use handlers::LocalRequest;
-pub(crate) use handlers::{LOCAL, MAX_RECORDS, answered_owner, local_matches, local_names, signed_device_domain};
+pub(crate) use handlers::{LOCAL, answered_owner, local_matches, local_names, signed_device_domain};
 pub(crate) use state::LocalFeature;

@@ -66,6 +66,12 @@ pub struct ChangeSetting {
 }
 
 impl ChangeSetting {
+    /// Whether several changes of one setting accept its losses.
+    pub(crate) fn accept_loss(changes: &[ChangeSetting]) -> bool {
+        let only_adds = |change: &ChangeSetting| !change.add.is_empty() && change.remove.is_empty();
+        changes.iter().any(|it| it.accept_loss) && changes.iter().all(|it| it.accept_loss || only_adds(it))
+    }
+
     /// A request to unset this setting. Setting further fields changes the action.
     pub fn of(key: &str) -> ChangeSetting {
         ChangeSetting { key: key.to_owned(), ..ChangeSetting::default() }
@@ -242,10 +248,7 @@ impl SettingsFeature {
             draft = self.edit(draft, change)?;
             tokio::task::yield_now().await;
         }
-        let only_adds = |change: &ChangeSetting| !change.add.is_empty() && change.remove.is_empty();
-        let accept_loss =
-            changes.iter().any(|it| it.accept_loss) && changes.iter().all(|it| it.accept_loss || only_adds(it));
-        self.check_setting(draft, accept_loss, caller).await
+        self.check_setting(draft, ChangeSetting::accept_loss(changes), caller).await
     }
 
     /// Checks a change of a setting, which may be one of several.

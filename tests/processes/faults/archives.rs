@@ -47,7 +47,7 @@ impl Release {
         node
     }
 
-    /// What the old program printed.
+    /// The output of the earlier release.
     pub(super) fn said(&self, name: &str) -> String {
         fs::read_to_string(self.home.join("said").join(name)).expect("it is in the archive")
     }

@@ -234,3 +234,17 @@ fn a_declared_file_is_held_before_it_replaces_records_that_were_never_declared()
     node.run("zone approve a.test");
     assert_eq!(node.lookup("own.a.test", "CNAME"), ["x.example.net."]);
 }
+
+#[test]
+fn the_dry_run_of_a_change_set_reports_the_loss_by_a_setting() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    node.run("settings add dns.allow-transfer 10.9.0.0/16");
+    let set = |dry_run: bool| {
+        let changes = json!([{"setting": {"key": "dns.allow-transfer", "value": ["192.0.2.0/24"]}}]);
+        node.control("POST", "/v1/changes", &json!({"changes": changes, "dry_run": dry_run}).to_string())
+    };
+    let (preview, refusal) = (set(true), set(false));
+    assert_eq!((preview.status, refusal.status), (200, 428), "{}", preview.body);
+    assert!(preview.body.contains("\"loss\""), "{}", preview.body);
+}

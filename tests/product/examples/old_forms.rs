@@ -236,10 +236,11 @@ fn the_result_of_an_edit_decides_whether_it_writes_a_local_name() {
     assert_refused(node, "record remove imported null.example A", "grapevine local add");
 }
 
-#[test]
-fn the_edits_of_a_removed_node_apply_to_the_rows_when_it_returns() {
+/// The second node runs the `late` commands in a partition, and is removed. The first runs `early` before it converts the records,
+/// and `converted` after that. Then the second returns.
+fn after_return(late: &str, early: &str, converted: &str) -> Cluster {
     let cluster = Cluster::start_each(2, |_| forwarding());
-    let ([node, late], third) = (&cluster.nodes[..], cluster.scene.world.add_node("third", &forwarding())) else {
+    let ([node, removed], third) = (&cluster.nodes[..], cluster.scene.world.add_node("third", &forwarding())) else {
         unreachable!("there are two")
     };
     third.start();
@@ -248,22 +249,114 @@ fn the_edits_of_a_removed_node_apply_to_the_rows_when_it_returns() {
     node.run("settings add resolver.policies imported");
     node.save_zone("rpz", &format!("{HEAD}{RECORDS}"));
     node.save_zone("imported", &format!("{HEAD}gone.lan A 192.0.2.1\nnas.lan A 192.0.2.2\nnas.lan A 192.0.2.3\n"));
-    until("the zones", || late.serial("rpz").is_some() && late.serial("imported").is_some());
-    late.isolate();
-    late.run_all(
-        "record remove rpz guests.rpz-group --yes\nrecord remove rpz ads.rpz-hours\nrecord remove imported gone.lan\n\
-         record remove imported nas.lan A 192.0.2.3",
-    );
-    late.kill();
-    for member in ["third", &late.name] {
+    until("the zones", || removed.serial("rpz").is_some() && removed.serial("imported").is_some());
+    removed.isolate();
+    removed.run_all(late);
+    removed.kill();
+    node.run_all(early);
+    for member in ["third", &removed.name] {
         until("the removal of the member", || node.ctl(&["member", "remove", member]).is_ok());
     }
     until("the conversion", || !has_records(node) && node.run("local list").contains("gone.lan"));
+    node.run_all(converted);
     cluster.scene.world.heal();
-    late.start();
-    until("the removals", || {
-        !node.run("local list").contains("gone.lan") && !node.run("group list").contains("guests")
-    });
+    removed.start();
+    until("both members", || node.sees_alive(2));
+    cluster.scene.world.run_for(std::time::Duration::from_secs(30));
+    cluster
+}
+
+fn clients(node: &Node, group: &str) -> serde_json::Value {
+    let rows = node.get("/v1/tables/group");
+    let row = rows.as_array().expect("a list").iter().find(|row| row["fields"]["name"] == group);
+    row.map_or_default(|row| row["fields"]["clients"].clone())
+}
+
+#[test]
+fn the_removals_of_a_removed_node_apply_to_rows_that_were_moved_or_changed_since() {
+    let cluster = after_return(
+        "record remove rpz kids.rpz-group --yes\nrecord remove rpz guests.rpz-group --yes\nrecord remove rpz ads.rpz-hours\n\
+         record remove imported nas.lan A 192.0.2.3",
+        "group add kids 127.0.0.4\nlocal add nas.lan A 192.0.2.4",
+        "group add guests 127.0.0.8\nblocklist add ads http://ann:s3cret@lists.example/ads --group guests",
+    );
+    for node in &cluster.nodes {
+        assert_eq!(
+            [clients(node, "kids"), clients(node, "guests")],
+            [json!(["127.0.0.4/32"]), json!(["127.0.0.8/32"])]
+        );
+        let (lists, names) = (node.run("blocklist list"), node.lookup("nas.lan.", "A"));
+        assert!(lists.contains("guests") && !lists.contains("20:00"), "{lists}");
+        assert!(names.len() == 2 && !names.contains(&"192.0.2.3".to_owned()), "{names:?}");
+    }
+}
+
+#[test]
+fn a_row_that_both_sides_have_moved_keeps_its_clients() {
+    let cluster =
+        after_return("group add kids 127.0.0.5\nlocal add nas.lan A 192.0.2.5", "group add kids 127.0.0.4", "status");
+    for node in &cluster.nodes {
+        assert_eq!(clients(node, "kids").as_array().map(Vec::len), Some(4));
+        assert_eq!(node.lookup("nas.lan.", "A").len(), 3);
+    }
+}
+
+#[test]
+fn the_removal_by_a_removed_node_can_be_undone_on_both_nodes() {
+    let removals = [("rpz tablet.rpz-device", "device", "tablet"), ("imported gone.lan", "local-record", "gone.lan")];
+    for ((records, table, name), at) in removals.into_iter().flat_map(|removal| [(removal, 0), (removal, 1)]) {
+        let cluster = after_return(&format!("record remove {records} --yes"), "status", "status");
+        let (node, changes) = (&cluster.nodes[at], cluster.nodes[1].get("/v1/changes"));
+        let has_row = || node.get(&format!("/v1/tables/{table}")).to_string().contains(name);
+        assert!(!has_row());
+        let is_removal = |it: &&serde_json::Value| it["changes"].to_string().contains(&format!("\"-{name}"));
+        let edit = changes.as_array().expect("a list").iter().rfind(is_removal).expect("the edit");
+        let undone = node.ctl(&["undo", "--id", &word(&edit["id"])]);
+        if !undone.is_ok() {
+            let said = undone.said();
+            node.run(said.split('`').nth(1).and_then(|it| it.strip_prefix("grapevine ")).expect(&said));
+        }
+        cluster.scene.world.run_for(std::time::Duration::from_secs(30));
+        assert!(has_row(), "{}", undone.said());
+    }
+}
+
+#[test]
+fn the_history_hides_the_password_of_a_list_in_a_record() {
+    let cluster = unconverted();
+    let node = &cluster.nodes[0];
+    let log = node.get("/v1/zones/rpz/log");
+    let first = log["entries"].as_array().and_then(|it| it.last()).expect("the creation")["serial"].to_string();
+    convert(&cluster);
+    let shown = [format!("zone show rpz --at {first}"), format!("zone diff rpz {first}")].map(|line| node.run(&line));
+    let listed = ["/v1/changes", "/v1/zones/rpz/log"].map(|path| node.get(path).to_string());
+    for text in shown.iter().chain(&listed) {
+        assert!(text.contains("@lists.example/") && !text.contains("s3cret"), "{text}");
+    }
+}
+
+#[test]
+fn a_new_rule_below_a_converted_wildcard_gets_a_warning() {
+    let cluster = with_imported("*.w.example A 192.0.2.8\n");
+    let node = &cluster.nodes[0];
+    convert(&cluster);
+    until("the conversion", || node.run("local list").contains("*.w.example"));
+    for zone in ["imported", "rpz"] {
+        let said = node.ctl(&["record", "add", zone, "new.w.example CNAME ."]).said();
+        assert!(said.contains("the local name *.w.example. takes precedence"), "{said}");
+    }
+}
+
+#[test]
+fn the_edits_of_a_removed_node_apply_to_the_rows_when_it_returns() {
+    let cluster = after_return(
+        "record remove rpz guests.rpz-group --yes\nrecord remove rpz ads.rpz-hours\nrecord remove imported gone.lan\n\
+         record remove imported nas.lan A 192.0.2.3",
+        "status",
+        "status",
+    );
+    let node = &cluster.nodes[0];
+    assert!(!node.run("local list").contains("gone.lan") && !node.run("group list").contains("guests"));
     assert_eq!(node.lookup("nas.lan.", "A"), ["192.0.2.2"]);
     let lists = node.run("blocklist list");
     assert!(lists.contains("kids") && !lists.contains("20:00"), "{lists}");

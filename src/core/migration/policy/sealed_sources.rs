@@ -1,11 +1,14 @@
 //! The URLs of private lists in records of `rpz`. They are encrypted until the records are converted.
 
-use crate::encryption::{KeySealer, is_sealed_url};
+use std::sync::LazyLock;
+
+use crate::blocking::policy_zone;
+use crate::encryption::{KeySealer, is_sealed_url, without_secrets};
 use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Zone, rdata};
 
 fn is_source(owner: &Name) -> bool {
-    let sources = "rpz-list.rpz.".parse().expect("a name");
-    owner.is_at_or_below(&sources) && *owner != sources
+    static SOURCES: LazyLock<Name> = LazyLock::new(|| "rpz-list.rpz.".parse().expect("a name"));
+    owner.is_at_or_below(&SOURCES) && *owner != *SOURCES
 }
 
 /// The record of a private list with its URL encrypted with the newest root key. `None` if it is another kind of
@@ -35,6 +38,24 @@ pub fn seal_lists(sealer: &KeySealer, policy_zone: &Zone, again_only: bool) -> V
         }
     }
     changes
+}
+
+/// The record of a list without the secrets in its URL, as the history shows it. `None` if it has none, or if they are encrypted.
+pub fn without_list_secret(record: &Record) -> Option<Record> {
+    let is_list = record.rtype == RecordType::TXT && is_source(&record.owner);
+    let text = is_list.then(|| rdata::joined_strings(record.rdata.as_wire()))?.filter(|text| !is_sealed_url(text))?;
+    let shown = without_secrets(&text);
+    (shown != text).then(|| Record { rdata: rdata::txt(&[shown.replace('…', "...")]), ..record.clone() })
+}
+
+/// The same for a version of a zone.
+pub fn without_list_secrets(zone: Zone) -> Zone {
+    if *zone.origin() != policy_zone() {
+        return zone;
+    }
+    let replace = |record: Record| Some([Change::Remove(record.key()), Change::Add(without_list_secret(&record)?)]);
+    let changes = Vec::from_iter(zone.to_content().records().filter_map(replace).flatten());
+    if changes.is_empty() { zone } else { zone.preview(&changes) }
 }
 
 /// Whether a change adds a record with a URL that no cluster key decrypts.

@@ -16,7 +16,7 @@ use crate::cluster_state::is_disposable;
 use crate::features::blocking::{broken_warning, stale_warning};
 use crate::features::history::state::HistoryFeature;
 use crate::local::LocalRecord;
-use crate::migration::{PolicyRecord, converted_name, has_locked_url, moved_rows};
+use crate::migration::{PolicyRecord, converted_name, has_locked_url, is_screened, late_removal_set, moved_rows};
 use crate::node::{Part, ZoneStatus};
 use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, Hlc, change_key, is_note};
 use crate::settings::ClusterSetting;
@@ -234,6 +234,11 @@ impl Planner<'_> {
                  `grapevine local remove`"
             )));
         }
+        if let Some(id) = self.late_removal(entry).await? {
+            return Err(not_undone(format_args!(
+                "the records had become rows, so another change has removed those; `grapevine undo --id {id}` restores them"
+            )));
+        }
         let (edit, mut inverse) = ((*zone == policy_zone()).then(|| before.diff(&after_it)), after_it.diff(&before));
         let later = self.shared.later_changes(zone, entry).await?;
         let (RevertedEdit { changes, stays: mut edited_since }, warning) =
@@ -271,6 +276,17 @@ impl Planner<'_> {
         let terms = EditTerms { is_declaring, reverts: Some(time), ..self.shared.terms_of_undo(zone, &changes) };
         self.plan.parts.push(Part::Records { zone: zone.clone(), changes, serial: None, terms });
         Ok(())
+    }
+
+    /// The change that has applied an edit to the rows, if the edit arrived here after the conversion of its records.
+    async fn late_removal(&self, entry: &HistoryEntry) -> Result<Option<String>, ApiError> {
+        let made = entry.cause.made().filter(|_| is_screened(&entry.zone) && entry.removed == 0);
+        let Some(set) = made.map(|made| late_removal_set(&entry.zone, made.dot)) else { return Ok(None) };
+        let visit = |_, later: HistoryEntry| match later.cause.made()?.source.set() {
+            Some(id) if id.starts_with(&set) => Some(later.change_id()),
+            _ => (later.cause == entry.cause).then_some(None),
+        };
+        Ok(self.shared.cluster.search_history(None, None, visit).await?.flatten())
     }
 
     /// Refuses to restore a URL that the cluster cannot decrypt, or to break later changes of blocking. Deletes the rules of the

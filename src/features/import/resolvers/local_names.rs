@@ -6,8 +6,8 @@ use std::net::IpAddr;
 
 use super::imported::{BLOCKED, Imported, NO_DATA, REAL_ANSWER, above, at_or_above, wildcards_above, with_wildcard};
 use super::report::OptionId;
-use crate::features::local::{LocalRequest, MAX_RECORDS};
-use crate::local::{DomainMode, LocalDomain, LocalRecord};
+use crate::features::local::LocalRequest;
+use crate::local::{DomainMode, LocalDomain, LocalRecord, MAX_ADDED_RECORDS};
 use crate::net::reverse_zones;
 use crate::zone::Name;
 
@@ -41,9 +41,9 @@ impl Imported {
             self.excepted.iter().filter(|it| !names.contains(it) && is_below_wildcard(it, &all_names)).cloned(),
         );
         if domains.len() + exceptions.len() + names.iter().map(|name| self.names[name].len()).sum::<usize>()
-            > MAX_RECORDS
+            > MAX_ADDED_RECORDS
         {
-            self.report.begin_key(&format!("more than {MAX_RECORDS} local records"));
+            self.report.begin_key(&format!("more than {MAX_ADDED_RECORDS} local records"));
             self.report.lose("one change cannot add so many local names; split the file, or put them into a zone");
             self.names.retain(|name, _| !names.contains(name) && !generated.contains(name));
             return Vec::new();

@@ -7,7 +7,6 @@ use super::existing_rules::ExistingRules;
 use super::imported::{Imported, ZONE};
 use super::plan::{Existing, Piece};
 use super::report::Report;
-use crate::admin::NEEDS_CONFIRMATION;
 use crate::client::{ClientError, ControlClient};
 use crate::cluster::ZONES;
 use crate::features::blocking::report::BLOCKING;
@@ -18,6 +17,7 @@ use crate::features::resolver::SILENT_UPSTREAMS;
 use crate::features::settings::{ChangeSetting, SETTINGS};
 use crate::features::zones::parse_zone;
 use crate::node::WaitFor;
+use crate::transaction::WarningCode;
 use crate::zone::{Name, Zone};
 
 /// How long to wait for the other nodes.
@@ -83,20 +83,21 @@ async fn accepted(
     pieces: &[Piece],
     report: &mut Report,
 ) -> Result<Vec<OneChange>, ClientError> {
-    let (mut accepted, mut open) = (Vec::new(), vec![pieces]);
+    let (mut accepted, mut open, mut known) = (Vec::new(), vec![pieces], BTreeSet::new());
     while let Some(batch) = open.pop().filter(|batch| !batch.is_empty()) {
         let mut trial = accepted.clone();
         batch.iter().for_each(|(change, _)| append(&mut trial, change.clone()));
-        match (refusal(client, &trial).await?, batch) {
-            (None, _) => accepted = trial,
-            (Some((status, reason)), [(change, option)]) => {
-                report.at(*option).lose(reason);
-                // It only needs the confirmation, which the loss now asks for.
-                if let (true, OneChange::Setting(setting)) = (status == NEEDS_CONFIRMATION, change) {
-                    accepted.push(OneChange::Setting(ChangeSetting { accept_loss: true, ..setting.clone() }));
-                }
+        let has_setting = batch.iter().any(|(change, _)| matches!(change, OneChange::Setting(_)));
+        match (losses(client, &trial).await?, batch) {
+            (Ok(losses), _) if !has_setting || losses.is_subset(&known) => (accepted, known) = (trial, losses),
+            // It only needs the confirmation, which the loss now asks for.
+            (Ok(losses), [(OneChange::Setting(setting), option)]) => {
+                losses.difference(&known).for_each(|loss| report.at(*option).lose(loss));
+                accepted.push(OneChange::Setting(ChangeSetting { accept_loss: true, ..setting.clone() }));
+                known = losses;
             }
-            (Some(_), _) => {
+            (Err(reason), [(_, option)]) => report.at(*option).lose(reason),
+            _ => {
                 let (first, second) = batch.split_at(batch.len() / 2);
                 open.extend([second, first]);
             }
@@ -124,15 +125,17 @@ fn append(changes: &mut Vec<OneChange>, piece: OneChange) {
     }
 }
 
-/// The status and the reason if the cluster refuses these changes for their content.
-async fn refusal(client: &ControlClient, changes: &[OneChange]) -> Result<Option<(u16, String)>, ClientError> {
+/// The losses that these changes cause, or the reason why the cluster refuses them for their content.
+async fn losses(
+    client: &ControlClient,
+    changes: &[OneChange],
+) -> Result<Result<BTreeSet<String>, String>, ClientError> {
     let request = ChangeSet { changes: changes.to_vec(), dry_run: true, ..ChangeSet::default() };
-    match client.send(COMMIT_SET.with(&request).longer_by(IMPORT_TIMEOUT)).await {
-        Err(ClientError::Refused { status: status @ (400 | 404 | 409 | 422 | 428), message }) => {
-            Ok(Some((status, message)))
-        }
-        other => other.map(|_| None),
-    }
+    let diagnostics = match client.send(COMMIT_SET.with(&request).longer_by(IMPORT_TIMEOUT)).await {
+        Err(ClientError::Refused { status: 400 | 404 | 409 | 422 | 428, message }) => return Ok(Err(message)),
+        other => other?.diagnostics,
+    };
+    Ok(Ok(diagnostics.into_iter().filter(|it| it.code == WarningCode::Loss).map(|it| it.text).collect()))
 }
 
 async fn existing(client: &ControlClient, imported: &mut Imported) -> Result<Existing, ClientError> {
