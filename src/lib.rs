@@ -5,9 +5,9 @@
 
 pub use grapevine_core::{
     access, alias, answer, bgp, blocking, blocklist, checks, clock, cluster_state, codec, devices, dnssec, encryption,
-    inquiry, jobs, local, master, membership, migration, named_conf, net, node, observation, querylog, readiness,
-    rendezvous, replica, report, resolution, secondary, service_address, settings, tables, text, update, users,
-    validation_policy, view, working_copy, zone,
+    inquiry, jobs, local, master, member_zones, membership, migration, named_conf, net, node, observation, policy,
+    querylog, readiness, registry, rendezvous, replica, report, resolution, secondary, service_address, settings,
+    system_tables, tables, text, update, users, validation_policy, view, working_copy, zone,
 };
 pub use grapevine_shell::{
     account, address_holder, admission, allocator, audit, certificate, files, gossip, host, late_address, metrics,
@@ -16,6 +16,7 @@ pub use grapevine_shell::{
 };
 
 pub mod admin;
+pub mod api;
 pub mod cli;
 pub mod client;
 pub mod cluster;

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use grapevine::migration::Converted;
+use grapevine::replica::migration::Converted;
 use grapevine::replica::{
     ActorId, Batch, Declaration, EditMode, EditOrigin, EditRequest, EditSource, Hlc, SavedZone, StoredState,
     ZoneReplica, ZoneState, is_declared,

@@ -9,9 +9,8 @@ use schemars::SchemaGenerator;
 use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
 
-use super::error::ErrorBody;
-use super::needs::Needs;
 use super::routes::{AnswerContent, ApiRoute, Description, RouteTable, get};
+use crate::api::{ErrorBody, Needs};
 use crate::cluster::Registry;
 use crate::text::capitalised;
 

@@ -6,35 +6,16 @@
 //! An [`ApiRequest`] declares the path and the types of a request once, for the server and for commands. `routes` adds its handler and
 //! the scope that it requires. An error is `{"error": "…", "code": "…"}` with a matching status.
 
-pub(crate) mod api_request;
 mod assets;
-mod body;
-mod caller;
 pub(crate) mod document;
-mod error;
-mod error_code;
 mod login;
-mod needs;
-mod path_names;
-mod remedy;
 pub(crate) mod routes;
 mod server;
-mod streamed;
 
-pub(crate) use api_request::TIMEOUT;
-pub use api_request::{ApiCall, ApiRequest};
 pub(crate) use assets::{Assets, ConsoleFile, console_file};
-pub(crate) use body::read;
-pub use caller::NEEDS_CONFIRMATION;
-pub(crate) use caller::{CHANGE_HEADER, CONFIRM_HEADER, Caller, RecordAccess};
 pub(crate) use document::openapi_route;
-pub(crate) use error::{ApiError, ErrorBody, UNKNOWN_ROUTE, not_undone};
-pub(crate) use error_code::ErrorCode;
 pub use login::Logins;
 pub(crate) use login::sessions::Sessions;
-pub(crate) use needs::Needs;
-pub(crate) use path_names::{parse_base_origin, parse_origin, parse_question};
-pub(crate) use remedy::Remedy;
 pub(crate) use routes::{ApiRoute, RouteTable};
 pub use server::control::serve;
 pub use server::direct::DirectApi;
@@ -42,4 +23,3 @@ pub(crate) use server::gate::unescaped;
 pub use server::http::{HttpOptions, bind_http, serve_http};
 pub use server::socket::{ControlSocket, ControlSocketError};
 pub use server::web_certificate::WebCertificates;
-pub(crate) use streamed::{JSON, streamed};

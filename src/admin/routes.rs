@@ -7,9 +7,8 @@ use axum::middleware::map_response;
 use axum::routing::{self, MethodFilter, MethodRouter};
 use schemars::{JsonSchema, SchemaGenerator};
 
-use super::api_request::{ApiRequest, SchemaOf};
-use super::error::without_code;
-use super::needs::Needs;
+use crate::api::api_request::{ApiRequest, SchemaOf};
+use crate::api::{Needs, without_code};
 use crate::cluster::Registry;
 
 /// One request.

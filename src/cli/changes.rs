@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 
 use super::control::ask;
 use super::exit::{CommandFailure, Exit};
-use crate::admin::ApiCall;
-use crate::admin::api_request::post_body;
+use crate::api::ApiCall;
+use crate::api::api_request::post_body;
 use crate::client::{ClientError, ControlClient};
 use crate::node::WaitFor;
 use crate::transaction::{CHANGES_PATH, ChangedSet, Edited, MAX_WAIT};

@@ -13,7 +13,7 @@ use super::confirm::ConfirmArgs;
 use super::exit::{CommandFailure, Exit, OrExit};
 use super::output::{print, print_json};
 use super::settings;
-use crate::admin::ApiCall;
+use crate::api::ApiCall;
 use crate::client::{ControlClient, RemoteServer};
 use crate::config::{Config, Overrides};
 use crate::host::simulation;

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use super::confirm::unconfirmed;
 use super::output::eprint;
-use crate::admin::NEEDS_CONFIRMATION;
+use crate::api::NEEDS_CONFIRMATION;
 use crate::client::ClientError;
 
 /// The exit codes, which scripts can rely on. They are listed in `--help` and in docs/reference/commands.md.

@@ -1,7 +1,7 @@
 //! Held files for users: one line for each with its node, and the reason below it.
 
 use crate::cli::{TextTable, ago, wrap};
-use crate::working_copy::{HeldFile, HeldOn};
+use crate::report::{HeldFile, HeldOn};
 use crate::zone::Name;
 
 /// The indentation of a reason.

@@ -11,7 +11,7 @@ use hyper_util::rt::TokioIo;
 use serde::de::DeserializeOwned;
 
 use super::node_address::{NodeAddress, RemoteServer};
-use crate::admin::{ApiCall, CHANGE_HEADER, CONFIRM_HEADER, ErrorBody, NEEDS_CONFIRMATION, TIMEOUT, UNKNOWN_ROUTE};
+use crate::api::{ApiCall, CHANGE_HEADER, CONFIRM_HEADER, ErrorBody, NEEDS_CONFIRMATION, TIMEOUT, UNKNOWN_ROUTE};
 use crate::host::random;
 use crate::transaction::Confirmation;
 

@@ -3,7 +3,7 @@
 use axum::http::StatusCode;
 use data_encoding::HEXLOWER;
 
-use crate::admin::{ApiError, Caller};
+use crate::api::{ApiError, Caller};
 use crate::blocking::without_quote;
 use crate::host::random;
 use crate::inquiry::By;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::authorship::by;
 use super::handle::{Cluster, STRIDE};
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::cluster::BlamedRecord;
 use crate::inquiry::{EditId, FindEdits, KnownEdit};
 use crate::master::record_to_text;

@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 
 use super::members::MemberClient;
 use super::served::served;
-use crate::admin::{ApiError, Remedy};
+use crate::api::{ApiError, Remedy};
 use crate::cluster_state::Decisions;
 use crate::inquiry::ServedZone;
 use crate::node::{Applied, Command, CommandError, Edit, Node, NodeStatus};

@@ -1,8 +1,8 @@
 //! Held files as a client may see them.
 
-use crate::admin::Caller;
+use crate::api::Caller;
 use crate::cluster_state::ClusterSnapshot;
-use crate::working_copy::HeldOn;
+use crate::report::HeldOn;
 
 /// A held file without what the client may not read. Its diagnostics can quote its lines, and name the files of views.
 pub(crate) fn shown_held(

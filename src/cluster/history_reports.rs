@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::api::Caller;
 use crate::blocking::ChangedRule;
+use crate::cluster_state::ClusterSnapshot;
 use crate::inquiry::By;
 use crate::tables::ChangedRow;
 use crate::zone::Name;
@@ -114,4 +116,17 @@ pub struct StatedValue {
     pub edit: Option<By>,
     /// The command that resolves it in favour of this client.
     pub keep: String,
+}
+
+impl LogEntry {
+    /// The entry of a zone as a client may see it.
+    pub(crate) fn shown_to(mut self, caller: &Caller, zones: &ClusterSnapshot, zone: &Name) -> LogEntry {
+        if !caller.may_read(zones, zone) {
+            self.more_changes += self.changes.len() as u64;
+            (self.changes, self.rows, self.rules) = Default::default();
+            self.by.iter_mut().for_each(|by| by.note.clear());
+        }
+        self.rows.retain(|row| row.read_by.is_some_and(|permission| caller.has(permission)));
+        self
+    }
 }

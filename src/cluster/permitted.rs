@@ -9,7 +9,7 @@ use axum::http::StatusCode;
 use super::handle::Cluster;
 use super::parts::{Component, Parts};
 use crate::access::{NotCovered, RefusalReason};
-use crate::admin::{ApiError, Caller, Needs};
+use crate::api::{ApiError, Caller, Needs};
 use crate::audit::{AuditJournal, RefusedClient};
 use crate::metrics::Metrics;
 use crate::node::CommandError;

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::admin::Caller;
+use crate::api::Caller;
 use crate::cluster_state::{ZoneKind, ZoneOperation};
 use crate::host::wall_ms;
 use crate::zone::Name;

@@ -2,7 +2,7 @@
 
 use super::history_reports::BlameReport;
 use super::status::{Deleted, Status};
-use crate::admin::api_request::{ApiRequest, get, post};
+use crate::api::api_request::{ApiRequest, get, post};
 use crate::node::ZoneStatus;
 
 /// The node, the cluster, and what needs attention.

@@ -10,10 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::problem::Notice;
 use crate::node::{NodeStatus, ZoneStatus};
-use crate::report::MemberHealth;
+use crate::report::{HeldOn, MemberHealth};
 use crate::secondary::MirrorState;
 use crate::service_address::ServiceAddress;
-use crate::working_copy::HeldOn;
 use crate::zone::Name;
 
 /// Everything about a node.

@@ -7,11 +7,12 @@ use axum::http::StatusCode;
 use tokio::sync::mpsc;
 
 use super::handle::Cluster;
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::host::spawn_blocking;
 use crate::master::record_to_text;
-use crate::migration::{remove_former_alias_addresses, without_alias_addresses, without_list_secret};
+use crate::migration::without_list_secret;
 use crate::ports::{HistoryRequest, read_history};
+use crate::replica::migration::{remove_former_alias_addresses, without_alias_addresses};
 use crate::replica::{HistoryEntry, HistoryPage, HistoryQuery, HistoryWalk, Unreachable};
 use crate::zone::{Name, Record, RecordType, Zone, ZoneDelta, catalog_name, served_serial};
 

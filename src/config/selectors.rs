@@ -3,8 +3,9 @@
 use ipnet::IpNet;
 
 use super::value::SettingValue;
-use crate::blocking::{GroupMember, Subject};
+use crate::blocking::Subject;
 use crate::net::{network, unmapped};
+use crate::policy::GroupMember;
 use crate::zone::Name;
 
 /// A domain with its subdomains. Other programs write that as `*.example.net` or `.example.net`.

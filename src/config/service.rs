@@ -7,8 +7,7 @@ use std::path::Path;
 use super::layers::Layers;
 use super::settings::{BGP_AS, BGP_NEIGHBOURS, BGP_ROUTER_ID};
 use super::value::{Label, Number, SettingValue};
-use crate::bgp::{BgpSettings, Neighbour};
-use crate::service_address::SiteLimit;
+use crate::service_address::{BgpSettings, Neighbour, SiteLimit};
 
 /// A BGP identifier. It is not zero (RFC 6286 §2.1).
 #[derive(Clone)]

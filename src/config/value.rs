@@ -11,9 +11,9 @@ use tracing_subscriber::EnvFilter;
 
 use super::{Seed, system_resolvers};
 use crate::answer::BlockedReply;
-use crate::blocking::TimeZone;
 use crate::net::{Nat64Prefix, network, unmapped};
 use crate::node::WaitFor;
+use crate::policy::TimeZone;
 use crate::query_store::ClientDetail;
 use crate::resolver::{UpstreamAddress, UpstreamOrder, ValidationMode};
 use crate::secondary::{NotifyMode, SecondaryAddress};

@@ -10,6 +10,10 @@ use bincode::config::{Config, standard};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+/// The version of the encoding, at the start of each message. Requests to members start with the highest level that both support instead,
+/// because a stream does not identify its sender.
+pub const PROTOCOL: u8 = 5;
+
 /// The most bytes that a decoded message may take: enough for a chunk of zone state. Without this limit a short hostile
 /// message could allocate gigabytes.
 pub const MAX_DECODED: usize = 64 << 20;

@@ -19,13 +19,14 @@ use crate::cluster::{Ended, Parts};
 use crate::config::Config;
 use crate::files::{DeclaredPaths, DirectoryOptions, FilesError, OldTexts, ZoneFiles};
 use crate::host::spawn_blocking_in;
-use crate::migration::written_zones;
 use crate::ports::{
     BarrierRequest, CommandRequest, DecisionRequest, FilesHandle, FirstText, Published, SharingPort, VersionRequest,
 };
+use crate::replica::migration::written_zones;
 use crate::replica::{FileNote, StoredState, Write};
+use crate::report::{FileRemarks, HeldFile};
 use crate::store::Store;
-use crate::working_copy::{DirectoryKind, FileRemarks, HeldFile, is_replicated};
+use crate::working_copy::{DirectoryKind, is_replicated};
 use crate::zone::{Name, Zone, ZoneSet};
 
 /// The task of the zone files, with its channels to the control interface.

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::admin::{ApiError, ApiRoute, Caller, ConsoleFile};
+use crate::admin::{ApiRoute, ConsoleFile};
+use crate::api::{ApiError, Caller};
 use crate::cli::CommandSpec;
 use crate::cluster::{ClusterFacts, Component, Gauge, Notice, Parts, ReportSource, Responders, Status, Tasks};
 use crate::config::Config;

@@ -6,9 +6,9 @@ extern crate self as grapevine;
 
 pub use grapevine_core::{
     access, alias, answer, bgp, blocking, clock, cluster_state, codec, devices, dnssec, encryption, inquiry, jobs,
-    local, master, membership, migration, named_conf, net, node, observation, querylog, readiness, rendezvous, replica,
-    report, resolution, secondary, service_address, settings, tables, text, update, users, validation,
-    validation_policy, view, working_copy, zone,
+    local, master, member_zones, membership, migration, named_conf, net, node, observation, policy, querylog,
+    readiness, registry, rendezvous, replica, report, resolution, secondary, service_address, settings, system_tables,
+    tables, text, update, users, validation, validation_policy, view, working_copy, zone,
 };
 
 pub mod account;

@@ -13,14 +13,15 @@ use super::outcome::{ChangedSet, Edited};
 use super::plan::{PartsOrigin, is_single_deployment};
 use super::saves::Saves;
 use super::state::Transactions;
-use crate::admin::{ApiError, Caller, Needs};
+use crate::api::{ApiError, Caller, Needs};
 use crate::blocking::{BlockingChange, new_policy_zone};
 use crate::cluster::source_of;
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::host::wall_ms;
 use crate::node::{Applied, Part, Transaction, Wait};
 use crate::replica::{EditOrigin, EditSource};
-use crate::tables::{ChangedRow, Irreversible, RowChange};
+use crate::system_tables::Irreversible;
+use crate::tables::{ChangedRow, RowChange};
 use crate::zone::{Change, Name, ZoneDelta, catalog_name};
 
 /// The options that few callers need.

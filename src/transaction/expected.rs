@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 
 use super::options::DEFAULT_WAIT;
 use super::state::Transactions;
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::node::{CommandError, NodeStatus, Part, Wait};
 use crate::zone::{Name, serial_gt};
 

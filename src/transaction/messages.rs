@@ -1,7 +1,8 @@
 //! The messages for the facts that the core reports about blocking, with the commands that users need next.
 
 use super::confirmation::Confirmation;
-use crate::blocking::{ChangeOutcome, Pause, Subscription, pause_text};
+use crate::blocking::{ChangeOutcome, pause_text};
+use crate::policy::{Pause, Subscription};
 use crate::text::plural;
 
 /// The results of a change, as complete lines. They name nodes only if the client has waited for them.

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::blocking::imported_zone;
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::migration::imported_names;
 use crate::node::Part;
+use crate::policy::imported_zone;
 use crate::zone::Change;
 
 /// Puts the conversion before the other parts. An import edits the zone itself.

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::outcome::Edited;
 use super::state::Transactions;
-use crate::admin::{ApiError, Caller};
+use crate::api::{ApiError, Caller};
 use crate::blocking::BlockingChange;
 use crate::cluster::source_of;
 use crate::node::{Part, Transaction, Wait, WaitFor};

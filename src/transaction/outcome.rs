@@ -9,12 +9,12 @@ use serde::{Deserialize, Serialize};
 use super::confirmation::Confirmation;
 use super::diagnostic::Diagnostic;
 use super::messages::result_message;
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::cluster::ContestedEdit;
 use crate::master::{rdata_to_text, record_to_text};
 use crate::node::{Applied, Detail, MemberStatus, NodeStatus, Spread};
+use crate::report::HeldOn;
 use crate::tables::ChangedRow;
-use crate::working_copy::HeldOn;
 use crate::zone::{Change, Name, catalog_name, served_serial};
 
 /// The outcome of a transaction.

@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 
 use super::diagnostic::{Diagnostic, WarningCode};
 use super::state::Transactions;
-use crate::admin::{ApiError, Caller, Needs};
+use crate::api::{ApiError, Caller, Needs};
 use crate::blocking::{BlockingChange, zone_of_removed};
 use crate::cluster_state::{ClusterChange, ClusterSnapshot, EntryChange, ZoneKind, ZoneOperation, is_disposable};
 use crate::node::{Declare, Part, Transaction};

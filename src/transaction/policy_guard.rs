@@ -10,11 +10,12 @@ use std::path::Path;
 use axum::http::StatusCode;
 
 use super::state::Transactions;
-use crate::admin::{ApiError, Caller, Needs};
-use crate::blocking::{ListFile, RestrictedList, file_of};
+use crate::api::{ApiError, Caller, Needs};
+use crate::blocking::file_of;
 use crate::cluster::source_of;
 use crate::cluster_state::EntryChange;
 use crate::node::{Applied, Part, PolicyReach, Transaction, Wait};
+use crate::policy::{ListFile, RestrictedList};
 use crate::secret_files::file_id;
 use crate::tables::{Kind, RowChange};
 use crate::zone::Name;

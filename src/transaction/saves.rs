@@ -9,12 +9,12 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::outcome::Edited;
 use super::state::Transactions;
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::cluster::others;
 use crate::inquiry::SettleFile;
 use crate::node::{Part, REQUEST_TIMEOUT, Wait, WaitFor};
 use crate::ports::Stopped;
-use crate::working_copy::HeldOn;
+use crate::report::HeldOn;
 use crate::zone::{Name, catalog_name};
 
 /// How soon a member that did not answer is queried again.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::state::Transactions;
-use crate::admin::{ApiError, Caller, ErrorCode, RecordAccess};
+use crate::api::{ApiError, Caller, ErrorCode, RecordAccess};
 use crate::cluster::blocking;
 use crate::node::{Applied, CommandError, Declare, Part, Transaction, Wait};
 use crate::replica::is_bound_to_declaration;

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::blocking::POLICY_ZONE;
 use crate::cluster::{Cluster, ClusterKeys, Component, Parts};
 use crate::encryption::{KeySealer, without_credentials};
 use crate::migration::seal_lists;
+use crate::policy::POLICY_ZONE;
 use crate::settings::ClusterSetting;
 
 const NO_KEY: &str = "this cluster has no key to encrypt it with; `grapevine key generate` generates one";

@@ -9,7 +9,7 @@ use futures_util::future::{BoxFuture, join_all};
 use super::diagnostic::Diagnostic;
 use super::plan::PartsOrigin;
 use super::state::Transactions;
-use crate::admin::{ApiError, Caller};
+use crate::api::{ApiError, Caller};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::node::{Applied, Declare, Part};
 use crate::zone::{Change, Name, Record, RecordKey, Zone, ZoneSet};

@@ -7,8 +7,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use grapevine::admin::{ControlSocket, Logins, WebCertificates, serve};
 use grapevine::audit::AuditJournal;
-use grapevine::cluster::{Cluster, JobResults, MemberClient, OwnReport, Parts, Process, Registry};
-use grapevine::cluster::{ClusterKeys, ClusterKeysError};
+use grapevine::cluster::{
+    Cluster, ClusterKeys, ClusterKeysError, JobResults, MemberClient, OwnReport, Parts, Process, Registry,
+};
 use grapevine::config::SettingError;
 use grapevine::dnssec::Signer;
 use grapevine::encryption::{KeyChange, KeySealer};
@@ -16,7 +17,7 @@ use grapevine::features::Features;
 use grapevine::features::devices::KnownDevices;
 use grapevine::features::settings::SharedSettings;
 use grapevine::inquiry::{DecisionOutcome, Inquiry, Reply, ServedVersion};
-use grapevine::membership::{LEVEL, LOWEST_LEVEL, MemberState};
+use grapevine::membership::MemberState;
 use grapevine::metrics::Metrics;
 use grapevine::node::{self, Applied, CommandError, MemberStatus, NodeStatus, ZoneStatus};
 use grapevine::ports::{
@@ -25,13 +26,15 @@ use grapevine::ports::{
 };
 use grapevine::query_store::QueryStore;
 use grapevine::querylog::{FoundQueries, KeptSpan, NodeFigures};
-use grapevine::report::{DEFAULT_SITE, NodeDetails, NodeReport, NodeVitals, OwnAnswer};
+use grapevine::report::{
+    DEFAULT_SITE, Decision, HeldDiagnostic, HeldFile, NodeDetails, NodeReport, NodeVitals, OwnAnswer,
+};
 use grapevine::resolver::ResolverSlot;
 use grapevine::secret_files::SecretFiles;
 use grapevine::serve::{ServeConfig, Servers};
 use grapevine::settings::{CheckedValue, NodeSetting};
+use grapevine::system_tables::{LEVEL, LOWEST_LEVEL};
 use grapevine::users::FailedLogins;
-use grapevine::working_copy::{Decision, HeldDiagnostic, HeldFile};
 use grapevine::zone::{Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneSet};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;

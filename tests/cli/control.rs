@@ -1,30 +1,25 @@
 //! The control interface over a real socket, by its own client.
 
-use std::assert_matches;
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
+use std::{assert_matches, fs};
 
 use grapevine::admin::{ControlSocket, serve};
 use grapevine::client::{ClientError, ControlClient};
-use grapevine::cluster::Deleted;
-use grapevine::features::zones::Condition;
+use grapevine::cluster::{BLAME, DELETE_ZONE, Deleted, STATUS};
+use grapevine::features::history::{CONFLICTS, ZONE_LOG};
+use grapevine::features::zones::{Condition, ZONE, decision_request};
 use grapevine::node::{Applied, Command, CommandError, NodeStatus, ZoneStatus};
+use grapevine::replica::{Cause, HistoryEntry, HistoryPage};
+use grapevine::report::{Decision, HeldFile, HeldOn};
 use tempfile::TempDir;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use crate::bench::{Ends, admin, answer_all, empty_node, held, name, node_status, release_barriers, zone};
-use grapevine::cluster::BLAME;
-use grapevine::cluster::DELETE_ZONE;
-use grapevine::cluster::STATUS;
-use grapevine::features::history::{CONFLICTS, ZONE_LOG};
-use grapevine::features::zones::{ZONE, decision_request};
-use grapevine::replica::{Cause, HistoryEntry, HistoryPage};
-use grapevine::working_copy::{Decision, HeldFile, HeldOn};
 
 const DEADLINE: Duration = Duration::from_secs(20);
 

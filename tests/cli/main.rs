@@ -7,9 +7,10 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};
 
-use bench::{Bench, PROGRAM, held, zone};
-use grapevine::working_copy::HeldFile;
+use grapevine::report::HeldFile;
 use serde_json::Value;
+
+use bench::{Bench, PROGRAM, held, zone};
 
 const GOOD_ZONE: &str = "\
 $TTL 1h

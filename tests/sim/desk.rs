@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use grapevine::master::{Marker, ZoneFile};
 use grapevine::node::{Command, CommandError, Event as NodeEvent, NoVersion, Ticket};
+use grapevine::replica::{FileNote, FoundVersion, VersionName};
+use grapevine::report::Decision;
 use grapevine::working_copy::{
     Arrival, DirectoryKind, FileEffect, FileEvent, IncludeBases, SavedText, Text, TextHash, WorkingCopy, marker_of,
 };
@@ -14,8 +16,6 @@ use rand::RngExt;
 
 use crate::workload::a_record;
 use crate::world::{Happening, World};
-use grapevine::replica::{FileNote, FoundVersion, VersionName};
-use grapevine::working_copy::Decision;
 
 /// The first ticket of working copies, above those of people.
 const FIRST_TICKET: u64 = 1 << 32;

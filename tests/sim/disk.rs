@@ -150,7 +150,7 @@ impl Disk {
 
     /// The batches that a node would have after a start with this disk.
     pub(crate) fn holds(&self) -> Vec<Summary> {
-        Replica::load(self.read()).0.summaries()
+        Replica::load(self.read(), &()).0.summaries()
     }
 
     /// The journalled batches.

@@ -4,9 +4,10 @@
 
 use std::time::Duration;
 
-use grapevine::membership::{LEVEL, LOWEST_LEVEL};
 use grapevine::node::{Command, NodeStatus};
-use grapevine::tables::{ClusterLevel, Tables};
+use grapevine::registry::TABLES;
+use grapevine::system_tables::{ClusterLevel, LEVEL, LOWEST_LEVEL};
+use grapevine::tables::Tables;
 use grapevine::zone::{Change, catalog_name};
 use rand::RngExt;
 use rand::seq::SliceRandom;
@@ -83,7 +84,7 @@ impl Run {
 
     /// The level in the catalog of a running node.
     fn level(&self, index: usize) -> u8 {
-        let mut tables = Tables::default();
+        let mut tables = Tables::new(&TABLES, Default::default());
         tables.advance(self.world.machines[index].served.get(&catalog_name()));
         ClusterLevel::of(&tables).unwrap_or(LOWEST_LEVEL)
     }

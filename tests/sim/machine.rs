@@ -129,7 +129,7 @@ impl Machine {
         };
         match &self.node {
             Some(node) => of(node.replica()),
-            None => of(&Replica::load(self.disk.read()).0),
+            None => of(&Replica::load(self.disk.read(), &()).0),
         }
     }
 

@@ -3,17 +3,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use grapevine::replica::{Batch, EditOrigin, VersionHash, Write};
+use grapevine::report::Decision;
 use grapevine::working_copy::{Arrival, Text};
-use grapevine::zone::{Name, RecordKey, RecordType, Zone, ZoneContent};
+use grapevine::zone::{Name, RecordKey, RecordType, Zone, ZoneContent, catalog_name};
 use rand::RngExt;
 use rand::seq::IteratorRandom;
 
 use crate::desk::Page;
 use crate::script::Run;
 use crate::workload::a_record;
-use grapevine::replica::{Batch, EditOrigin, VersionHash, Write};
-use grapevine::working_copy::Decision;
-use grapevine::zone::catalog_name;
 
 /// The most people at once.
 const MAX_AUTHORS: usize = 4;

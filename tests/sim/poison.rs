@@ -5,8 +5,7 @@
 
 use std::net::SocketAddr;
 
-use grapevine::codec;
-use grapevine::node::PROTOCOL;
+use grapevine::codec::{self, PROTOCOL};
 use grapevine::replica::{ActorId, Batch, Digest, Dot, IncarnationId};
 use grapevine::zone::{Name, Rdata, RecordKey, RecordType};
 use rand::rngs::StdRng;

@@ -306,7 +306,7 @@ fn recomputed_differs(index: usize, replica: &Replica) -> Option<String> {
 
 /// Starts a replica from the disk and compares it with the running one.
 fn restarted_differs(index: usize, machine: &Machine, running: &Replica) -> Option<String> {
-    let (restarted, alarms) = Replica::load(machine.disk.read());
+    let (restarted, alarms) = Replica::load(machine.disk.read(), &());
     if !alarms.is_empty() {
         return Some(format!("node {index} would say when restarted: {}", alarms.join("; ")));
     }

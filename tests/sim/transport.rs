@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use grapevine::gossip::{DatagramHead, MAX_PAYLOAD, Verdict};
-use grapevine::membership::LOWEST_LEVEL;
 use grapevine::node::{Event, InboundId, REQUEST_TIMEOUT, RequestId};
+use grapevine::system_tables::LOWEST_LEVEL;
 use rand::RngExt;
 
 use crate::machine::Machine;

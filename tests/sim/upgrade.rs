@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use grapevine::migration::Converted;
+use grapevine::replica::migration::Converted;
 use grapevine::replica::{Batch, Hlc, ZoneState};
 use grapevine::zone::{Change, RecordType};
 

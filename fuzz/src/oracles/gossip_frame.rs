@@ -8,19 +8,19 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use grapevine::codec;
+use grapevine::clock::Now;
+use grapevine::codec::{self, PROTOCOL};
 use grapevine::gossip::{ClusterKey, Keyring, MAX_PAYLOAD, NoiseStream, Opened, Sealer, Secrets};
 use grapevine::master::ZoneFile;
-use grapevine::membership::{Identity, LEVEL, MemberEntry, MemberRecord, process_id};
-use grapevine::node::{Effect, Event, InboundId, Node, NodeConfig, PROTOCOL, RequestId, Severity, WAITING_BYTES};
+use grapevine::membership::{Identity, MemberEntry, MemberRecord, MemberState, process_id};
+use grapevine::node::{Effect, Event, InboundId, Node, NodeConfig, RequestId, Severity, WAITING_BYTES};
+use grapevine::replica::ZoneState;
+use grapevine::report::WriteFailure;
+use grapevine::system_tables::LEVEL;
 use grapevine::zone::{Name, RecordType, ZoneContent};
 use tokio::io::{AsyncWriteExt, DuplexStream, duplex};
 
 use super::kept::Kept;
-use grapevine::clock::Now;
-use grapevine::membership::MemberState;
-use grapevine::replica::ZoneState;
-use grapevine::report::WriteFailure;
 
 const CLUSTER: &str = "fuzzed";
 /// The node and its peer.

@@ -22,8 +22,8 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::admin::caller::Caller;
 use crate::admission::Admitted;
+use crate::api::Caller;
 
 /// How long running requests may take when the node stops.
 const DRAIN_TIME: Duration = Duration::from_secs(5);

@@ -16,10 +16,9 @@ use tokio_util::task::TaskTracker;
 
 use super::connections::converse;
 use super::socket::ControlSocket;
-use crate::admin::caller::Caller;
-use crate::admin::error::ApiError;
 use crate::admin::routes::{ApiRoute, RouteTable};
 use crate::admission::{Admission, ClientId, Limits};
+use crate::api::{ApiError, Caller};
 use crate::cluster::Registry;
 
 /// How soon to try again if all connections to the control socket are busy.
@@ -131,5 +130,5 @@ async fn in_json(response: Response) -> Response {
 }
 
 async fn unknown() -> ApiError {
-    ApiError::new(StatusCode::NOT_FOUND, crate::admin::UNKNOWN_ROUTE)
+    ApiError::new(StatusCode::NOT_FOUND, crate::api::UNKNOWN_ROUTE)
 }

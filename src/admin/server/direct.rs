@@ -11,7 +11,7 @@ use hyper_util::service::TowerToHyperService;
 
 use super::control::router;
 use super::gate::{Gate, admit};
-use crate::admin::caller::Caller;
+use crate::api::Caller;
 use crate::cluster::Registry;
 
 /// The routers of the control socket and of the HTTP interface.

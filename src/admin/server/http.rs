@@ -22,8 +22,8 @@ use super::connections::converse;
 use super::control::router;
 use super::gate::{Gate, admit};
 use super::web_certificate::WebCertificates;
-use crate::admin::caller::Caller;
 use crate::admission::{Admission, Admitted, Limits};
+use crate::api::Caller;
 use crate::cluster::Registry;
 use crate::late_address;
 

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::cluster_facts::ClusterFacts;
 use super::gauge::Gauge;
 use super::observation::Observations;
-use crate::admin::Caller;
+use crate::api::Caller;
 use crate::cluster::Notice;
 use crate::cluster::handle::Cluster;
 use crate::cluster::parts::{Component, Parts};

@@ -6,18 +6,23 @@ mod credential;
 #[cfg(test)]
 mod golden;
 mod limits;
+mod logout;
 mod pending_revocations;
 mod privacy;
 mod revocation;
 mod rule;
 mod rules;
+mod signature;
 mod tsig_key;
 
 pub use credential::{Credential, CredentialKind, CredentialUse, RefusalReason, RefusedAttempts};
 pub use limits::{NotCovered, RecordLimits, mistaken_zone, within};
+pub use logout::Logout;
 pub(crate) use pending_revocations::bounded;
 pub use privacy::ZonePrivacy;
-pub use revocation::{CredentialId, EndedSessions, Removal, Revocations};
+pub use revocation::{EndedSessions, Removal, Revocations};
 pub use rule::{AccessRule, ClientAction, Requester, Rule, RuleError};
 pub use rules::{Access, MissingRule, PermittedUpdate};
+pub(crate) use signature::sign_request;
+pub use signature::{ResponseSigner, SignatureCheck, check_signature, message_id};
 pub use tsig_key::TsigKey;

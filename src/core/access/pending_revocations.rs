@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::logout::Logout;
 use super::revocation::{EndedSessions, Revocations};
 use crate::tables::Tables;
-use crate::users::Logout;
 use crate::zone::Zone;
 
 /// The maximum number of ended sessions stored individually.
@@ -19,7 +19,7 @@ impl Revocations {
     pub fn until(before: &Tables, catalog: &Arc<Zone>) -> Revocations {
         let mut after = before.clone();
         let changed = after.advance(Some(catalog));
-        let logouts = changed.iter().filter(|id| id.schema().is::<Logout>() && before.get::<Logout>(&id.key).is_none());
+        let logouts = changed.iter().filter(|id| id.is::<Logout>() && before.get::<Logout>(&id.key).is_none());
         let sessions = logouts.filter_map(|id| Some(after.get::<Logout>(&id.key)?.sessions.clone())).collect();
         Revocations { credentials: before.revoked_in(&after, &changed), sessions }
     }

@@ -5,7 +5,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::tables::{ClusterLevel, Field, Kind, Role, RowChange, RowId, Tables};
+use crate::system_tables::ClusterLevel;
+use crate::tables::{Field, Kind, Role, RowChange, RowId, Tables};
 use crate::zone::Name;
 
 /// The first cluster level whose nodes know private zones.

@@ -4,11 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::tables::CredentialId;
 use crate::zone::Name;
-
-/// Identifies one token, user, TSIG key or rule from its creation to its removal. If it is created again, it has another id.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-pub struct CredentialId(pub [u8; 16]);
 
 /// The sessions of one user with a login time in a range. After a logout, the range has a single session.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

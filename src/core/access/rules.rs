@@ -10,8 +10,8 @@ use rpds::{HashTrieMapSync, RedBlackTreeMapSync as Map};
 
 use super::limits::{NotCovered, RecordLimits, within};
 use super::rule::{AccessRule, ClientAction, Requester};
+use super::signature::sign_request;
 use super::tsig_key::TsigKey;
-use crate::update::sign_request;
 use crate::zone::{Change, Name, Prerequisite, PrivateZones, RecordType, ViewName, Zone};
 
 /// The keys and the rules at one moment. The maps are persistent, so a changed copy is cheap.

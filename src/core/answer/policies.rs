@@ -5,9 +5,10 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use domain::base::iana::OptRcode;
 use smallvec::SmallVec;
 
-use crate::blocking::{CompiledRules, DeviceRule, Hours, LocalMinute, PolicyZone, RulesOfGroup, TimeZone};
+use crate::blocking::{CompiledRules, DeviceRule, PolicyZone, RulesOfGroup};
 use crate::cluster_state::ClusterState;
 use crate::devices::ClientDevice;
+use crate::policy::{Hours, LocalMinute, TimeZone};
 use crate::zone::{Name, RecordType};
 
 /// The policy zones of the configuration. They count for all clients, before the lists of the cluster.

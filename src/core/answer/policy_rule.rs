@@ -4,9 +4,10 @@ use std::net::IpAddr;
 
 use super::policies::Policies;
 use super::policy::{Decision, MatchedRule, NamedRule, PolicyAction, find, rules_in};
-use crate::blocking::{Hours, PolicyZone};
+use crate::blocking::PolicyZone;
 use crate::cluster_state::ClusterSnapshot;
 use crate::devices::ClientDevice;
+use crate::policy::Hours;
 use crate::querylog::{LoggedRule, PolicyMatch};
 use crate::zone::{Name, PackedRule, RecordType};
 

@@ -9,9 +9,7 @@ use std::sync::Arc;
 use domain::base::iana::OptRcode;
 use smallvec::SmallVec;
 
-use super::additional;
 use super::client::PolicyClient;
-use super::denial;
 use super::edns::{Edns, ExtendedError};
 use super::interface::{Context, Resolves, TransferAcl, Transport};
 use super::local::{holder_of, local_match};
@@ -22,10 +20,11 @@ use super::policies::BlockedReply;
 use super::policy::{self, NamedRule, PolicyAction};
 use super::reverse_names::{self, visible_target};
 use super::trace::{Match, StepSource, ZoneMatch};
-use crate::blocking::group_of;
+use super::{additional, denial};
 use crate::cluster_state::{ClusterState, ZoneOperation};
 use crate::encryption::without_secrets;
 use crate::local::LocalSource;
+use crate::policy::group_of;
 use crate::querylog::{Modification, PolicyMatch};
 use crate::zone::{
     AnswerSize, MAX_NAME, NO_NAME, Name, NameEntry, RecordType, Zone, ZoneSet, is_wire_at_or_below, rdata, serial_gt,

@@ -8,9 +8,7 @@
 //! - Its attributes: `update`.
 
 mod announcer;
-mod community;
 mod message;
-mod neighbour;
 mod notification;
 mod path_watch;
 mod presence;
@@ -21,9 +19,7 @@ mod successor;
 mod update;
 
 pub use announcer::{Announcer, AnnouncerEffect, HOLD_DOWN, RouteOffer, Situation};
-pub use community::Community;
-pub use neighbour::{BgpSettings, Neighbour, NeighbourError, RouterAddress};
-pub use path_watch::{BfdTimers, PathEvent, PathWatch};
+pub use path_watch::{PathEvent, PathWatch};
 pub use presence::{COVER_MS, PROMISE_MS, START_MS, Standing};
 pub use route_check::{DARK_MS, Reached};
 pub use session::{Advertisement, Session, SessionEffect, SessionEnd, SessionEvent, SessionSettings};

@@ -1,5 +1,7 @@
 //! One side of a BFD session in asynchronous mode (RFC 5880). It detects a dead router, and lets the router detect a dead node.
 
+use crate::service_address::BfdTimers;
+
 /// The least time between packets while the session is not up (RFC 5880 §6.8.3).
 const SLOW_US: u32 = 1_000_000;
 const LENGTH: usize = 24;
@@ -21,21 +23,6 @@ mod flag {
     pub(super) const FINAL: u8 = 0x10;
     pub(super) const HAS_PASSWORD: u8 = 0x04;
     pub(super) const MULTIPOINT: u8 = 0x01;
-}
-
-/// The timers of this side.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct BfdTimers {
-    /// The time between packets, in both directions.
-    pub interval_ms: u32,
-    /// The router declares the session down after this many intervals without a packet.
-    pub multiplier: u8,
-}
-
-impl Default for BfdTimers {
-    fn default() -> BfdTimers {
-        BfdTimers { interval_ms: 200, multiplier: 3 }
-    }
 }
 
 /// A change of the path.

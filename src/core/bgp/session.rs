@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use ipnet::IpNet;
 
-use super::community::Community;
 use super::message::{self, Message, Open};
 use super::notification::Notification;
 use super::path_watch::PathEvent;
 use super::update::{self, Attributes, Demotion, NextHops};
+use crate::service_address::Community;
 
 /// The hold times that are offered by default, in seconds: the next one after each refusal.
 const HOLD_TIMES_S: [u16; 4] = [9, 30, 90, 180];

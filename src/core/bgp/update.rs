@@ -4,8 +4,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use ipnet::IpNet;
 
-use super::community::Community;
 use super::message::{self, SHORT_AS};
+use crate::service_address::Community;
 
 /// The flags of attributes.
 const WELL_KNOWN: u8 = 0x40;

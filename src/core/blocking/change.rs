@@ -5,16 +5,12 @@
 
 use std::net::IpAddr;
 
+use super::change_refused::ChangeRefused;
 use super::config::ListPurpose;
-
-use super::group_member::{GroupMember, check_short_name};
-use super::hours::Hours;
-use super::policy_zones::{group_origin, policy_zone};
 use super::references::LateChanges;
 use super::refusal::BlockingRefusal;
 use super::subject::Subject;
-use super::tables::Subscription;
-use crate::tables::ChangeRefused;
+use crate::policy::{GroupMember, Hours, Subscription, check_short_name, group_origin, policy_zone};
 use crate::zone::{Change, Name};
 
 /// A change of the blocking configuration.
@@ -88,7 +84,7 @@ pub enum BlockingChange {
     ForgetDevice(String),
     /// Pauses blocking.
     Pause {
-        /// For the clients of this group only, or for [`super::Pause::UNGROUPED`].
+        /// For the clients of this group only, or for [`crate::policy::Pause::UNGROUPED`].
         group: Option<String>,
         /// The duration.
         seconds: u64,

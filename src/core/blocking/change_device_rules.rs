@@ -3,15 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::change::refuse;
+use super::change_refused::ChangeRefused;
 use super::config::ListPurpose;
 use super::device_rule::{DeviceRule, device_rules};
 use super::draft::BlockingDraft;
-use super::group_member::GroupMember;
-use super::hours::Hours;
-use super::policy_zones::policy_zone;
 use super::refusal::BlockingRefusal;
 use super::subject::Subject;
-use crate::tables::ChangeRefused;
+use crate::policy::{GroupMember, Hours, policy_zone};
 use crate::zone::Name;
 
 impl BlockingDraft {

@@ -7,10 +7,9 @@ use super::change::{refuse, short_name};
 use super::client_index::ClientIndex;
 use super::device_rule::DeviceRule;
 use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
-use super::group_member::{EXEMPT, GroupMember};
-use super::policy_zones::policy_zone;
 use super::references::{Holder, LateChanges, Reference};
 use super::refusal::BlockingRefusal;
+use crate::policy::{EXEMPT, GroupMember, policy_zone};
 
 /// The maximum number of MAC addresses per device. Some phones generate a new one each day.
 const MAX_MARKS: usize = 64;

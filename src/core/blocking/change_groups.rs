@@ -3,15 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::change::{ChangeOutcome, GroupClients, refuse, short_name};
+use super::change_refused::ChangeRefused;
 use super::client_index::ClientIndex;
 use super::config::pause_text;
 use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
-use super::group_member::GroupMember;
 use super::listed_names::listed_names;
-use super::policy_zones::group_origin;
 use super::refusal::{BlockingRefusal, whom};
-use super::tables::Pause;
-use crate::tables::ChangeRefused;
+use crate::policy::{GroupMember, Pause, group_origin};
 use crate::text::plural;
 
 /// The longest pause, in seconds.

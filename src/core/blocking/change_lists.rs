@@ -4,15 +4,13 @@ use std::collections::BTreeSet;
 use std::time::{Duration, UNIX_EPOCH};
 
 use super::change::{ChangeOutcome, refuse};
+use super::change_refused::ChangeRefused;
 use super::config::ListPurpose;
 use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
-use super::group_member::is_short_name;
-use super::hours::Hours;
-use super::policy_zones::{group_origin, list_origin};
 use super::refusal::{BlockingRefusal, SourceError};
-use super::tables::{ListRefresh, Subscription};
 use crate::encryption::{HIDDEN, LockedUrl, shown_url, without_credentials, without_secrets};
-use crate::tables::{ChangeRefused, RowId, Trouble};
+use crate::policy::{Hours, ListRefresh, Subscription, group_origin, is_short_name, list_origin};
+use crate::tables::{RowId, Trouble};
 use crate::zone::Name;
 
 impl BlockingDraft {

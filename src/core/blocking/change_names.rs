@@ -1,17 +1,16 @@
 //! Blocks and allows names.
 
 use super::change::{RuleScope, refuse};
+use super::change_refused::ChangeRefused;
 use super::config::ListPurpose;
 use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
 use super::expressions::{self, expression_owner, expression_strings};
 use super::generated_zone::PASSTHRU;
-use super::hours::Hours;
 use super::name_pattern::{NamePattern, PatternAction};
-use super::policy_zones::{group_of, group_origin, policy_zone};
 use super::refusal::BlockingRefusal;
 use super::subject::Subject;
 use super::zone_rules::hours_owner;
-use crate::tables::ChangeRefused;
+use crate::policy::{Hours, group_of, group_origin, policy_zone};
 use crate::text::plural;
 use crate::zone::rdata::txt;
 use crate::zone::{NO_NAME, Name, Rdata, RecordType};

@@ -6,9 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::device_rule::DeviceRule;
 use super::expressions;
-use super::hours::{Hours, Schedule};
 use super::listed_names::{RuleEffect, name_and_hours};
-use super::policy_zones::special_label;
+use crate::policy::{Hours, Schedule, special_label};
 use crate::zone::{Name, Record, RecordType, ZoneDelta};
 
 /// The change of one rule in a policy zone.

@@ -3,10 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::config::Blocking;
-
-use super::group_member::GroupMember;
-use super::tables::Group;
 use crate::devices::Device;
+use crate::policy::{Group, GroupMember};
 
 /// The groups and devices during a series of changes.
 #[derive(Debug, Default)]

@@ -7,15 +7,13 @@ use hashbrown::{HashMap, HashSet};
 use ipnet::IpNet;
 
 use super::compiled::CompiledRules;
-use super::config::{Blocking, Blocklist, ListPurpose, NamedDevice};
+use super::config::{Blocking, Blocklist, ListPurpose};
 use super::content_filter::{is_service, rank};
 use super::device_rule_index::DeviceRuleIndex;
-use super::group_member::GroupMember;
-use super::hours::Hours;
-use super::policy_zones::policy_zone;
 use super::zone_rules::{TIMED, ZoneRules};
-use crate::devices::ClientDevice;
+use crate::devices::{ClientDevice, NamedDevice};
 use crate::net::HardwareAddress;
+use crate::policy::{GroupMember, Hours, policy_zone};
 use crate::zone::{Name, NameMap};
 
 /// The rules for all clients.

@@ -5,15 +5,14 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
-use super::group_member::GroupMember;
-use super::hours::Hours;
-use super::policy_zones::{group_origin, list_origin};
 use super::refusal::whom;
-use super::tables::Pause;
+use crate::devices::NamedDevice;
 use crate::encryption::shown_url;
 use crate::migration::{IgnoredRecord, PolicyRecord, PolicyRecords, PolicyRows};
 use crate::net::HardwareAddress;
+use crate::policy::{GroupMember, Hours, Pause, group_origin, list_origin};
 use crate::tables::Tables;
+use crate::zone::Change;
 use crate::zone::{Name, Zone};
 
 /// The blocklists, client groups, named devices and pauses.
@@ -64,25 +63,6 @@ pub struct Blocklist {
     pub hours: Option<Hours>,
     /// Whether the list is disabled.
     pub is_off: bool,
-}
-
-/// A device that has a name.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct NamedDevice {
-    /// Its name.
-    pub name: String,
-    /// Its MAC addresses. A device that randomises them has several.
-    pub hardware: Vec<HardwareAddress>,
-    /// The IP addresses that identify it, if its MAC address is not unique.
-    pub addresses: Vec<IpAddr>,
-}
-
-impl NamedDevice {
-    /// Its MAC addresses and IP addresses, as group members.
-    pub fn marks(&self) -> impl Iterator<Item = GroupMember> {
-        let addresses = self.addresses.iter().map(|address| GroupMember::Network((*address).into()));
-        self.hardware.iter().copied().map(GroupMember::Hardware).chain(addresses)
-    }
 }
 
 impl Blocklist {
@@ -262,6 +242,11 @@ pub struct BlockingReader {
 }
 
 impl BlockingReader {
+    /// The configuration that these tables would have after these changes of the zone `rpz`.
+    pub(crate) fn preview(&self, records: &[Change], tables: &Tables) -> Blocking {
+        Blocking::new(self.records.rows_after(records, tables))
+    }
+
     /// The blocking configuration in these versions.
     pub fn read(&mut self, zone: Option<&Arc<Zone>>, tables: &Tables) -> &Arc<Blocking> {
         if self.records.advance(zone) || self.policy_version != tables.policy_version() {

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::change::BlockingChange;
 use super::config::{Blocking, Blocklist, ListPurpose};
-use super::hours::Hours;
+use crate::policy::Hours;
 
 /// The directory with the registry's files.
 pub const FILTER_SOURCE: &str = "https://adguardteam.github.io/HostlistsRegistry/assets";

@@ -4,10 +4,8 @@
 //! 4f.rpz-client-rule  TXT "block" "tablet" "2000-0700" "games.example"   the label is a hash of client and subject
 //! ```
 
-use super::group_member::GroupMember;
-use super::hours::Hours;
-use super::policy_zones::{hashed_owner, hashed_texts, policy_zone};
 use super::subject::Subject;
+use crate::policy::{GroupMember, Hours, hashed_owner, hashed_texts, policy_zone};
 use crate::zone::{Name, Rdata, Zone, rdata};
 
 /// The label that their records are below.

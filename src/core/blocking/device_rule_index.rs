@@ -10,10 +10,10 @@ use ipnet::IpNet;
 use super::compiled::CompiledRules;
 use super::config::Blocking;
 use super::device_rule::{DeviceRule, device_rules};
-use super::group_member::GroupMember;
 use super::name_pattern::{NamePattern, PatternAction};
 use super::subject::Subject;
 use crate::devices::ClientDevice;
+use crate::policy::GroupMember;
 use crate::zone::{Zone, wire_parent};
 
 /// The compiled rules, by the client as the rules name it.

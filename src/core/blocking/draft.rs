@@ -7,23 +7,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::change::{BlockingChange, ChangeOutcome, CheckedChange};
+use super::change_refused::ChangeRefused;
 use super::client_index::ClientIndex;
 use super::config::{Blocking, BlockingReader};
-use super::group_member::GroupMember;
-use super::policy_zones::policy_zone;
 use super::record_draft::RecordDraft;
-use super::tables::{Group, ListRefresh, Pause, Subscription};
 use crate::cluster_state::EntryDraft;
 use crate::devices::Device;
 use crate::migration::{PolicyKind, PolicyRecords, PolicyWriter};
-use crate::tables::{ChangeRefused, RowId, TableError, Tables};
+use crate::policy::{Group, GroupMember, ListRefresh, Pause, Subscription, policy_zone};
+use crate::tables::{RowId, TableDraft, TableError, Tables};
 use crate::zone::{Name, Zone, ZoneSet};
 
 /// The most rows in one conversion. The others follow.
 const MAX_CONVERTED: usize = 2000;
 
 /// The blocking configuration after some changes.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct BlockingDraft {
     /// The configuration before the first change.
     pub(super) before: Arc<Blocking>,
@@ -86,7 +85,25 @@ impl BlockingDraft {
     /// Begins with the configuration that `reader` has read from these tables.
     pub fn new(reader: &BlockingReader, tables: Tables, zones: Arc<ZoneSet>, now_ms: u64) -> BlockingDraft {
         let (before, records) = (Arc::clone(&reader.blocking), reader.records.clone());
-        BlockingDraft { before, records, tables, zones, now_ms, ..BlockingDraft::default() }
+        let (is_conversion, lists, refreshes, pauses, groups, devices, new_zones, clients, rule_owners, edits) =
+            Default::default();
+        BlockingDraft {
+            before,
+            records,
+            is_conversion,
+            tables,
+            zones,
+            now_ms,
+            lists,
+            refreshes,
+            pauses,
+            groups,
+            devices,
+            new_zones,
+            clients,
+            rule_owners,
+            edits,
+        }
     }
 
     /// Checks a change and adds it. `zone` is the current version of [`BlockingChange::zone`], if that exists.
@@ -125,14 +142,13 @@ impl BlockingDraft {
         self.edits.contains_key(zone)
     }
 
-    /// Adds the changed rows to `entries`, and returns the edit of each zone that a change was about.
-    pub fn finish(mut self, entries: &mut EntryDraft<'_>) -> Result<BTreeMap<Name, CheckedChange>, ChangeRefused> {
+    /// Adds the changed rows to `rows`, and returns the edit of each zone that a change was about.
+    pub fn finish(mut self, rows: &mut TableDraft) -> Result<BTreeMap<Name, CheckedChange>, ChangeRefused> {
         if let Some(index) = &self.clients {
             self.groups.extend(index.changed_groups());
             self.devices.extend(index.changed_devices());
         }
-        let (mut writer, before) =
-            (PolicyWriter::new(&mut entries.rows, &self.records, self.is_conversion), &self.before.rows);
+        let (mut writer, before) = (PolicyWriter::new(rows, &self.records, self.is_conversion), &self.before.rows);
         write(&mut writer, &before.lists, &self.lists)?;
         write(&mut writer, &before.refreshes, &self.refreshes)?;
         write(&mut writer, &before.groups, &self.groups)?;
@@ -151,10 +167,7 @@ impl BlockingDraft {
     /// Marks the rows that have records as changed.
     fn convert(&mut self) -> ChangeTexts {
         fn stored<K: PolicyKind>(rows: &BTreeMap<String, K>, ids: &[RowId]) -> Changed<K> {
-            ids.iter()
-                .filter(|id| id.schema().is::<K>())
-                .map(|id| (id.key.clone(), rows.get(&id.key).cloned()))
-                .collect()
+            ids.iter().filter(|id| id.is::<K>()).map(|id| (id.key.clone(), rows.get(&id.key).cloned())).collect()
         }
         let rows = &self.before.rows;
         let ids = Vec::from_iter(rows.convertible().take(MAX_CONVERTED).cloned());

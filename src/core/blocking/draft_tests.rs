@@ -7,12 +7,12 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::change::{BlockingChange, GroupClients, RuleScope};
-use super::config::{ClientGroup, ListPurpose, NamedDevice};
-use super::group_member::GroupMember;
-use super::hours::Hours;
+use super::config::{ClientGroup, ListPurpose};
 use super::listed_names::listed_names;
 use super::subject::Subject;
 use super::tests::Decisions;
+use crate::devices::NamedDevice;
+use crate::policy::{GroupMember, Hours};
 use crate::random_tests::rounds;
 use crate::zone::{Name, catalog_name};
 

@@ -5,7 +5,7 @@
 //! ```
 
 use super::name_pattern::{NamePattern, PatternAction};
-use super::policy_zones::{hashed_owner, hashed_texts};
+use crate::policy::{hashed_owner, hashed_texts};
 use crate::zone::{Name, Zone, rdata};
 
 /// The maximum number of such rules per list. The largest public lists have a few hundred.

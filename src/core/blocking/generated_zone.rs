@@ -1,6 +1,6 @@
 //! The policy zones that the cluster creates itself.
 
-use super::policy_zones::{group_of, list_of};
+use crate::policy::{group_of, list_of};
 use crate::zone::{Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent};
 
 /// The TTL of its records in seconds: how long clients cache that a name is blocked.

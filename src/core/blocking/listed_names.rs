@@ -4,10 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use super::expressions::read_all;
 use super::generated_zone::PASSTHRU;
-use super::hours::{Hours, Schedule};
 use super::name_pattern::PatternAction;
-use super::policy_zones::special_label;
 use super::zone_rules::TIMED;
+use crate::policy::{Hours, Schedule, special_label};
 use crate::zone::{NO_NAME, Name, NameEntry, RecordType, WILDCARD, Zone};
 
 const BLOCKED: &str = "nothing: it is blocked";

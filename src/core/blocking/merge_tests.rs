@@ -2,10 +2,9 @@
 
 use super::change::{BlockingChange, GroupClients};
 use super::config::{ClientGroup, ListPurpose};
-use super::group_member::GroupMember;
-use super::policy_zones::policy_zone;
-use super::tables::{Group, Subscription};
 use super::tests::{Decisions, NOW_MS, device, group, list, members};
+use crate::policy::{Group, GroupMember, Subscription, policy_zone};
+use crate::registry::TABLES;
 use crate::tables::{Author, RowId, Schema, TableDraft, Trouble};
 use crate::zone::catalog_name;
 
@@ -128,7 +127,7 @@ fn only_a_change_of_a_row_itself_moves_it_out_of_the_zone() {
     decided.make(BlockingChange::Pause { group: Some("kids".to_owned()), seconds: 60 });
     decided.make(BlockingChange::RefreshLists(Vec::new()));
     assert_eq!(names(&decided), 4);
-    let groups = Schema::listed().find(|schema| schema.is::<Group>()).expect("the table");
+    let groups = TABLES.listed().find(|schema| schema.is::<Group>()).expect("the table");
     assert_eq!(
         Vec::from_iter(decided.snapshot().state().listing(groups).into_iter().map(|row| row.key)),
         ["guests", "kids"]

@@ -19,6 +19,7 @@ mod change_devices;
 mod change_groups;
 mod change_lists;
 mod change_names;
+mod change_refused;
 mod changed_rules;
 mod client_index;
 mod client_rules;
@@ -32,31 +33,27 @@ mod draft;
 mod draft_tests;
 mod expressions;
 mod generated_zone;
-mod group_member;
-mod hours;
 mod list_state;
 mod listed_names;
 #[cfg(test)]
 mod merge_tests;
 mod name_pattern;
-mod policy_zones;
 mod record_draft;
 mod references;
 mod refusal;
 mod subject;
-mod tables;
 #[cfg(test)]
 mod tests;
-mod time_zone;
 mod undo;
 mod zone_rules;
 
 pub use change::{BlockingChange, ChangeOutcome, CheckedChange, GroupClients, RuleScope};
 pub use change_lists::{checked_source, file_of, zone_of_removed};
+pub use change_refused::ChangeRefused;
 pub use changed_rules::{ChangedRule, changed_rules};
 pub use client_rules::{ClientRules, PolicyZone, RulesOfGroup};
 pub(crate) use compiled::CompiledRules;
-pub use config::{Blocking, BlockingReader, Blocklist, ClientGroup, ListPurpose, NamedDevice, pause_text};
+pub use config::{Blocking, BlockingReader, Blocklist, ClientGroup, ListPurpose, pause_text};
 pub use content_filter::{
     FILTER_SOURCE, ListDraft, REWRITING_FILTERS, SERVICES_FILE, WantedFilter, filter_of, filter_url, service_of,
 };
@@ -68,18 +65,11 @@ pub use expressions::{
     expression_strings,
 };
 pub use generated_zone::{PASSTHRU, POLICY_TTL, is_generated, new_policy_zone, policy_soa};
-pub use group_member::{EXEMPT, GroupMember, InvalidShortName, check_short_name, is_short_name};
-pub use hours::{Hours, HoursError, LocalMinute, Schedule};
 pub use list_state::{ListState, without_quote};
 pub use listed_names::{ListedName, RuleEffect, listed_names, rule_count};
 pub use name_pattern::{NamePattern, PatternAction};
-pub use policy_zones::{
-    IMPORTED_ZONE, POLICY_ZONE, group_of, group_origin, imported_zone, list_of, list_origin, policy_zone, special_label,
-};
 pub use references::{Holder, LateChanges, Reference};
 pub use refusal::{BlockingRefusal, SourceError};
 pub use subject::{Subject, SubjectError};
-pub use tables::{Group, ListFile, ListRefresh, Pause, RestrictedList, Subscription};
-pub use time_zone::TimeZone;
 pub(crate) use zone_rules::ZoneRules;
 pub use zone_rules::{answers_owner, disabled_owner, targets_origin};

@@ -1,9 +1,8 @@
 //! The references of groups, rules and devices to clients, and those that the renaming of a device has not seen.
 
 use super::device_rule::DeviceRule;
-use super::group_member::GroupMember;
-use super::tables::Group;
 use crate::devices::Device;
+use crate::policy::{Group, GroupMember};
 use crate::tables::Tables;
 use crate::zone::RecordKey;
 

@@ -1,9 +1,8 @@
 //! The reasons why a change of names, lists, groups, devices or pauses is refused.
 
-use super::group_member::{GroupMember, InvalidShortName};
 use super::subject::Subject;
-use super::tables::Pause;
 use crate::encryption::{HIDDEN, LockedUrl};
+use crate::policy::{GroupMember, InvalidShortName, Pause};
 use crate::zone::Name;
 
 /// Why a change of the blocking configuration is refused. Nothing has changed.

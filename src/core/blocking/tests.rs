@@ -5,20 +5,19 @@ use std::sync::Arc;
 
 use super::change::{BlockingChange, ChangeOutcome, GroupClients, RuleScope};
 use super::change_lists::checked_source;
+use super::change_refused::ChangeRefused;
 use super::config::ListPurpose;
 use super::draft::BlockingDraft;
 use super::expressions::expression_owner;
 use super::generated_zone::new_policy_zone;
-use super::group_member::GroupMember;
-use super::hours::Hours;
 use super::listed_names::listed_names;
-use super::policy_zones::POLICY_ZONE;
 use super::subject::Subject;
 use crate::cluster_state::*;
 use crate::encryption::KeySealer;
 use crate::master::ZoneFile;
 use crate::migration::IgnoredRecord;
-use crate::tables::{Author, ChangeRefused};
+use crate::policy::{GroupMember, Hours, POLICY_ZONE};
+use crate::tables::Author;
 use crate::zone::{Change, Name, Zone, ZoneContent, ZoneSet, catalog_name};
 
 /// 2026-01-31T18:00:00Z
@@ -69,7 +68,7 @@ impl Decisions {
         entry.iter().try_for_each(|entry| entries.apply(entry))?;
         let mut draft = draft(&zones);
         changes.iter().try_for_each(|change| draft.apply(change, zones.get(&change.zone())))?;
-        let checked = draft.finish(&mut entries)?;
+        let checked = draft.finish(&mut entries.rows)?;
         let text = |outcome: &ChangeOutcome| match outcome {
             ChangeOutcome::Applied(sentence) => format!("{sentence}\n"),
             ChangeOutcome::Done(lines) => lines.clone(),

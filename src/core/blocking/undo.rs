@@ -8,20 +8,6 @@ use crate::migration::IgnoredRecord;
 use crate::tables::{Author, RowChange, TableDraft, TableError, Tables};
 use crate::zone::Change;
 
-impl ClusterState {
-    /// The blocking configuration after these changes of rows and of records of the zone `rpz`.
-    pub fn blocking_after(&self, rows: &[RowChange], records: &[Change]) -> Result<Blocking, TableError> {
-        Ok(Blocking::new(self.reader.records.rows_after(records, &self.tables_after(rows)?)))
-    }
-
-    /// The tables after these changes.
-    pub fn tables_after(&self, rows: &[RowChange]) -> Result<Tables, TableError> {
-        let mut draft = TableDraft::new(self.tables().clone(), Author::default());
-        rows.iter().try_for_each(|row| draft.change(row).map(drop))?;
-        Ok(draft.tables().clone())
-    }
-}
-
 impl Blocking {
     /// The lists whose downloaded rules are still those for an earlier configuration.
     pub fn stale_since(&self, earlier: &Blocking) -> impl Iterator<Item = &Blocklist> {

@@ -6,10 +6,8 @@ use std::sync::Arc;
 use super::compiled::CompiledRules;
 use super::device_rule_index::{RulesByClient, RulesOfClient};
 use super::expressions::{has_same_expressions, read_all};
-use super::group_member::GroupMember;
-use super::hours::Hours;
 use super::name_pattern::NamePattern;
-use super::policy_zones::{special_owner, texts_at};
+use crate::policy::{GroupMember, Hours, special_owner, texts_at};
 use crate::zone::{Name, Zone, rdata};
 
 /// The label above the names with a schedule: `games.example.2000-0700.rpz-time` is for the nights. A TXT record there

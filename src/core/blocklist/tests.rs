@@ -8,10 +8,11 @@ use rand::{RngExt, SeedableRng};
 
 use super::convert::convert;
 use crate::answer::{Policies, PolicyEffect, PolicyRule};
-use crate::blocking::{ListPurpose, POLICY_ZONE, answers_owner, disabled_owner, list_of};
+use crate::blocking::{ListPurpose, answers_owner, disabled_owner};
 use crate::cluster_state::ClusterSnapshot;
 use crate::master::{ZoneFile, render};
 use crate::migration::PolicyRecord;
+use crate::policy::{POLICY_ZONE, list_of};
 use crate::zone::rdata::txt;
 use crate::zone::{Name, RecordType, RrsetBuf, Zone, ZoneSet};
 

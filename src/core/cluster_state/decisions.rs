@@ -4,15 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::orphaned_rules::OrphanedRules;
-use crate::access::{Access, EndedSessions, Revocations, Rule, TsigKey, ZonePrivacy};
-use crate::blocking::ListFile;
+use crate::access::{Access, EndedSessions, Logout, Revocations, Rule, TsigKey, ZonePrivacy};
 use crate::encryption::KeySealer;
 use crate::local::LocalNames;
+use crate::policy::ListFile;
+use crate::registry::TABLES;
 use crate::replica::{NoteKind, catalog_notes};
 use crate::secondary::{CatalogZone, MirroredZone};
 use crate::settings::SettingLog;
 use crate::tables::{RowId, Tables};
-use crate::users::{Logout, Token, User};
+use crate::users::{Token, User};
 use crate::view::{View, Views};
 use crate::zone::{Name, ZoneSet, catalog_name};
 
@@ -34,7 +35,7 @@ impl Decisions {
     /// Those of an empty catalog.
     pub(super) fn new(sealer: Arc<KeySealer>) -> Decisions {
         let (access, orphaned, local, views, revoked, silent, expired) = Default::default();
-        Decisions { tables: Tables::new(sealer), access, orphaned, local, views, revoked, silent, expired }
+        Decisions { tables: Tables::new(&TABLES, sealer), access, orphaned, local, views, revoked, silent, expired }
     }
 
     /// Those in a later version of the zones, and whether they differ. The cost depends on what has changed.
@@ -48,7 +49,7 @@ impl Decisions {
         if changed.iter().any(LocalNames::depends_on) {
             Arc::make_mut(&mut next.local).update(&next.tables, &changed);
         }
-        if changed.iter().any(|id| id.schema().is::<View>()) {
+        if changed.iter().any(|id| id.is::<View>()) {
             next.views = Arc::new(Views::new(next.tables.all::<View>().map(|row| row.value)));
         }
         next.silent.clear();
@@ -85,12 +86,12 @@ impl Decisions {
         changed.append(&mut self.tables.hide(&revoked.credentials));
         self.revoked = revoked;
         for id in changed {
-            if id.schema().is::<Rule>() {
+            if id.is::<Rule>() {
                 let applies = self.tables.get::<Rule>(&id.key).is_some() && !self.orphaned.contains(&id.key);
                 Arc::make_mut(&mut self.access).set_rule(&id.key, applies);
-            } else if let (true, Ok(name)) = (id.schema().is::<TsigKey>(), id.key.parse()) {
+            } else if let (true, Ok(name)) = (id.is::<TsigKey>(), id.key.parse()) {
                 Arc::make_mut(&mut self.access).set_key(name, self.tables.get::<TsigKey>(&id.key).as_deref());
-            } else if let (true, Ok(origin)) = (id.schema().is::<ZonePrivacy>(), id.key.parse()) {
+            } else if let (true, Ok(origin)) = (id.is::<ZonePrivacy>(), id.key.parse()) {
                 let is_private = ZonePrivacy::of(&origin, &self.tables) == Some(true);
                 Arc::make_mut(&mut self.access).private.set(origin, is_private);
             }

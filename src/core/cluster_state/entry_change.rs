@@ -3,16 +3,15 @@
 use std::collections::BTreeSet;
 
 use super::ClusterSnapshot;
-use crate::access::{AccessRule, EndedSessions, Removal, Revocations, Rule, TsigKey, bounded};
+use crate::access::{AccessRule, EndedSessions, Logout, Removal, Revocations, Rule, TsigKey, bounded};
+use crate::blocking::ChangeRefused;
 use crate::local::{LocalDraft, LocalEdit, check_undo, statements_of_undo};
-use crate::replica::{NoteKind, catalog_notes_of, change_catalog_notes};
+use crate::replica::{MissedChange, NoteKind, catalog_notes_of, change_catalog_notes};
 use crate::secondary::MirroredZone;
 use crate::settings::{ClusterSetting, ListEdit};
-use crate::tables::{
-    Author, ChangeRefused, DeletedZone, Deletion, Kind, MissedChange, RowChange, RowDelta, RowId, TableDraft,
-    TableError, Tables, Trouble,
-};
-use crate::users::{Logout, Token, User, UserScope};
+use crate::system_tables::{DeletedZone, Deletion};
+use crate::tables::{Author, Kind, RowChange, RowDelta, RowId, TableDraft, TableError, Tables, Trouble};
+use crate::users::{Token, User, UserScope};
 use crate::view::{View, ViewDraft, ViewEdit, ViewRefusal};
 use crate::zone::{Change, Name, ViewName, ZoneSet};
 
@@ -163,7 +162,8 @@ impl EntryChange {
 /// The tables after some changes.
 pub struct EntryDraft<'z> {
     zones: &'z ZoneSet,
-    pub(crate) rows: TableDraft,
+    /// The changes of rows so far.
+    pub rows: TableDraft,
     views: ViewDraft,
     local: LocalDraft,
     observed: Vec<Change>,
@@ -192,7 +192,7 @@ impl EntryDraft<'_> {
             EntryChange::RemoveView(view) => self.remove_view(view)?,
             EntryChange::AddKeys(keys) => self.add_keys(keys)?,
             EntryChange::ChangeUser { name, rights, hash } => {
-                let id = RowId { table: User::TABLE, key: User::key_of(name) };
+                let id = RowId::of::<User>(&User::key_of(name));
                 let old = self.rows.tables().get::<User>(&id.key).ok_or(TableError::Missing(id))?.value.clone();
                 let (rights, hash) = (rights.clone().unwrap_or(old.rights), hash.clone().unwrap_or(old.hash));
                 self.change(&RowChange::update(&User { rights, hash, name: old.name }))?;

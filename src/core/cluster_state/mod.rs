@@ -16,6 +16,7 @@ mod entry_change;
 
 mod metadata_rules;
 mod orphaned_rules;
+mod reserved_names;
 mod snapshot;
 mod state;
 mod zone_kind;
@@ -24,6 +25,7 @@ pub use change::ClusterChange;
 pub use decisions::Decisions;
 pub use entry_change::{EntryChange, EntryDraft};
 pub use metadata_rules::{RULE_KINDS, RuleKind, TRANSFER_KEYS, UPDATE_KEYS, UPDATE_NETWORKS, granted_rules};
+pub use reserved_names::zone_with_reserved_name;
 pub use snapshot::ClusterSnapshot;
 pub use state::ClusterState;
 pub use zone_kind::{ZoneKind, ZoneOperation, is_disposable};

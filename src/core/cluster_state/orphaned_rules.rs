@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::metadata_rules::grants;
 use crate::access::{AccessRule, Rule};
 use crate::replica::{has_notes, zone_notes};
-use crate::tables::{DeletedZone, RowId, Tables};
+use crate::system_tables::DeletedZone;
+use crate::tables::Kind;
+use crate::tables::{RowId, Tables};
 use crate::zone::{Name, ZoneSet};
 
 /// See the module.
@@ -22,9 +24,9 @@ impl OrphanedRules {
         if !has_notes(zones) {
             return OrphanedRules::default();
         }
-        let zone_of = |id: &RowId| match id.schema() {
-            schema if schema.is::<Rule>() => id.key.parse::<AccessRule>().ok()?.zone().cloned(),
-            schema if schema.is::<DeletedZone>() => Some(tables.get::<DeletedZone>(&id.key)?.origin.clone()),
+        let zone_of = |id: &RowId| match id.table {
+            Rule::TABLE => id.key.parse::<AccessRule>().ok()?.zone().cloned(),
+            DeletedZone::TABLE => Some(tables.get::<DeletedZone>(&id.key)?.origin.clone()),
             _ => None,
         };
         let orphans = |zone: Name| {

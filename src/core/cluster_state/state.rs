@@ -6,14 +6,15 @@ use std::sync::Arc;
 use super::decisions::Decisions;
 use super::zone_kind::KindIndex;
 use crate::access::Revocations;
-use crate::blocking::{
-    Blocking, BlockingReader, ClientRules, GroupMember, POLICY_ZONE, PolicyZone, ZoneRules, policy_zone,
-};
+use crate::blocking::{Blocking, BlockingReader, ClientRules, PolicyZone, ZoneRules};
 use crate::encryption::KeySealer;
 use crate::migration::IgnoredRecord;
 use crate::net::HardwareAddress;
+use crate::policy::{GroupMember, POLICY_ZONE, policy_zone};
 use crate::replica::following_zones;
+use crate::tables::{Author, RowChange, TableDraft, TableError};
 use crate::tables::{ListedRow, Schema, Tables};
+use crate::zone::Change;
 use crate::zone::{Name, NameMap, PrivateZones, Zone, ZoneSet, catalog_name};
 
 /// The cluster's configuration, which all nodes share.
@@ -144,7 +145,22 @@ impl ClusterState {
 
     /// The rows of one table, without secrets.
     pub fn listing(&self, schema: &Schema) -> Vec<ListedRow> {
-        self.tables().listing(schema, &self.blocking.rows)
+        match schema.is_policy() {
+            true => self.tables().listing_of(schema, self.blocking.rows.fields(schema)),
+            false => self.tables().listing(schema),
+        }
+    }
+
+    /// The blocking configuration after these changes of rows and of records of the zone `rpz`.
+    pub fn blocking_after(&self, rows: &[RowChange], records: &[Change]) -> Result<Blocking, TableError> {
+        Ok(self.reader.preview(records, &self.tables_after(rows)?))
+    }
+
+    /// The tables after these changes.
+    pub fn tables_after(&self, rows: &[RowChange]) -> Result<Tables, TableError> {
+        let mut draft = TableDraft::new(self.tables().clone(), Author::default());
+        rows.iter().try_for_each(|row| draft.change(row).map(drop))?;
+        Ok(draft.tables().clone())
     }
 
     /// The settings, keys, rules and tokens, and the plans by which zones are signed.

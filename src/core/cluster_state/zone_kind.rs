@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
 use super::{ClusterSnapshot, ClusterState};
-use crate::blocking::{group_of, imported_zone, is_generated, list_of, new_policy_zone, policy_zone};
+use crate::blocking::{is_generated, new_policy_zone};
+use crate::policy::{group_of, imported_zone, list_of, policy_zone};
 use crate::replica::{following_zones, with_members};
 use crate::secondary::MirroredZone;
 use crate::zone::{Name, Zone, ZoneSet, catalog_name};

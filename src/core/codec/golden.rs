@@ -41,7 +41,7 @@ impl Golden {
 
     /// Values that nodes send to each other, or that they compute and have to agree on.
     pub fn sent(part: &str) -> Golden {
-        Golden::open(Format::Protocol, &format!("protocol-{}", crate::node::PROTOCOL), part)
+        Golden::open(Format::Protocol, &format!("protocol-{}", super::PROTOCOL), part)
     }
 
     /// Values in files, keys and records, which every later version reads.
@@ -136,7 +136,7 @@ impl Format {
             }
             Format::Protocol => {
                 "Nodes of those versions send and expect them. Send them as before, or raise PROTOCOL in \
-                 src/node/wire.rs; nodes of different protocols do not form a cluster."
+                 src/dns/codec.rs; nodes of different protocols do not form a cluster."
             }
             Format::Lasting => {
                 "Files, keys and records have them, and no version number tells them apart. Go on writing and reading \

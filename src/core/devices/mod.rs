@@ -7,7 +7,7 @@ mod table;
 
 pub use addresses::{DeviceTable, KnownAddress};
 pub use sighting::{AddressEnd, ClientDevice, Sighting, USUAL_LEASE_FILES, ValidLease};
-pub use table::Device;
+pub use table::{Device, NamedDevice};
 
 mod addresses;
 mod sighting;

@@ -1,8 +1,11 @@
 //! The names that users have given to devices.
 
+use std::net::IpAddr;
+
 use serde::{Deserialize, Serialize};
 
-use crate::blocking::{GroupMember, check_short_name};
+use crate::net::HardwareAddress;
+use crate::policy::{GroupMember, check_short_name};
 use crate::tables::{Field, InvalidRow, Kind, Permission, Role};
 
 /// A named device.
@@ -28,8 +31,27 @@ impl Kind for Device {
 
     fn check(&self) -> Result<(), InvalidRow> {
         match self.addresses.iter().find(|address| !address.is_single()) {
-            Some(address) => Err(InvalidRow::NotOneDevice(address.clone())),
-            None => Ok(check_short_name(&self.name)?),
+            Some(address) => Err(InvalidRow::because(format!("{address} is not the address of a single device"))),
+            None => check_short_name(&self.name).map_err(InvalidRow::because),
         }
+    }
+}
+
+/// A device that has a name.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct NamedDevice {
+    /// Its name.
+    pub name: String,
+    /// Its MAC addresses. A device that randomises them has several.
+    pub hardware: Vec<HardwareAddress>,
+    /// The IP addresses that identify it, if its MAC address is not unique.
+    pub addresses: Vec<IpAddr>,
+}
+
+impl NamedDevice {
+    /// Its MAC addresses and IP addresses, as group members.
+    pub fn marks(&self) -> impl Iterator<Item = GroupMember> {
+        let addresses = self.addresses.iter().map(|address| GroupMember::Network((*address).into()));
+        self.hardware.iter().copied().map(GroupMember::Hardware).chain(addresses)
     }
 }

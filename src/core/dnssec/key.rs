@@ -14,6 +14,7 @@ use ring::signature::{
 use sha2::{Digest, Sha256};
 
 use crate::zone::Name;
+use crate::zone::key_tag;
 
 /// The DNSKEY flags of a KSK and of a ZSK (RFC 4034 §2.1.1).
 const NAMED: u16 = 257;
@@ -219,13 +220,6 @@ impl fmt::Debug for ZoneKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "ZoneKey({})", self.tag)
     }
-}
-
-/// The key tag of DNSKEY rdata.
-pub fn key_tag(dnskey: &[u8]) -> u16 {
-    let sum: u32 =
-        dnskey.chunks(2).map(|pair| u32::from(pair[0]) << 8 | pair.get(1).map_or(0, |low| u32::from(*low))).sum();
-    (sum + (sum >> 16)) as u16
 }
 
 /// An algorithm for which no keys are generated.

@@ -35,7 +35,7 @@ mod zone_signer;
 
 pub use chain::Denial;
 pub use change_timer::ChangeTimer;
-pub use key::{Algorithm, UnknownAlgorithm, ZoneKey, key_tag};
+pub use key::{Algorithm, UnknownAlgorithm, ZoneKey};
 pub use key_file::{KeyFileError, public_key, read_key};
 pub use key_stage::{KeyStage, LeavingReason, is_revoked};
 pub use parent::{Departure, ParentAnswer, ParentNote, ParentRecords};

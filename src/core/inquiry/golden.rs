@@ -2,8 +2,7 @@
 
 use super::*;
 use crate::access::{
-    Credential, CredentialId, CredentialKind, CredentialUse, EndedSessions, RefusalReason, RefusedAttempts, Removal,
-    Revocations,
+    Credential, CredentialKind, CredentialUse, EndedSessions, RefusalReason, RefusedAttempts, Removal, Revocations,
 };
 use crate::blocking::ListState;
 use crate::codec::golden::{Golden, variants};
@@ -15,12 +14,14 @@ use crate::querylog::{
     AnswerSource, AskingClient, FoundQueries, GapCause, KeptQuery, KeptSpan, QueryGap, QuerySearch, WantedAnswers,
     WantedClients, WantedNames,
 };
-use crate::report::{DiskFault, MemberHealth, NodeDetails, NodeReport, NodeVitals, OwnAnswer};
+use crate::report::{
+    DiskFault, HeldDiagnostic, HeldFile, MemberHealth, NodeDetails, NodeReport, NodeVitals, OwnAnswer,
+};
 use crate::resolution::{OutsideQuestion, SharedAnswer, UpstreamFacts};
 use crate::secondary::{MirrorState, MirroredZone};
 use crate::service_address::{Impairment, OtherMachine, RouterSession, RouterState, ServiceReport, ServiceState};
 use crate::settings::{ClusterSetting, NodeSetting, ValueSource};
-use crate::working_copy::{HeldDiagnostic, HeldFile};
+use crate::tables::CredentialId;
 use crate::zone::{Name, RecordType, ViewName};
 
 fn zone() -> Name {

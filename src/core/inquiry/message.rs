@@ -10,13 +10,12 @@ use crate::blocking::ListState;
 use crate::devices::Sighting;
 use crate::encryption::KeyChange;
 use crate::querylog::{FoundQueries, QuerySearch};
-use crate::report::{MemberHealth, NodeReport, NodeVitals, OwnAnswer};
+use crate::report::{HeldFile, MemberHealth, NodeReport, NodeVitals, OwnAnswer};
 use crate::resolution::{OutsideQuestion, SharedAnswer};
 use crate::secondary::MirrorState;
 use crate::service_address::{Drain, Impairment, OtherMachine, RouterSession, ServiceReport};
 use crate::settings::NodeSetting;
 use crate::users::FailedLogins;
-use crate::working_copy::HeldFile;
 use crate::zone::{Name, RecordType};
 
 /// A request to one member.

@@ -15,13 +15,12 @@ use crate::blocking::ListState;
 use crate::devices::Sighting;
 use crate::encryption::KeyChange;
 use crate::querylog::QuerySearch;
-use crate::report::{NodeReport, NodeVitals, OwnAnswer};
+use crate::report::{HeldFile, NodeReport, NodeVitals, OwnAnswer};
 use crate::resolution::{OutsideQuestion, SharedAnswer};
 use crate::secondary::MirrorState;
 use crate::service_address::{Drain, Impairment, ServiceReport};
 use crate::settings::NodeSetting;
 use crate::users::FailedLogins;
-use crate::working_copy::HeldFile;
 use crate::zone::{Name, RecordType};
 
 /// A request to a member.

@@ -9,8 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::index::{empty_zone, rrsets, set_ptr};
 use super::table::{DEFAULT_TTL, Lease};
-use crate::blocking::NamedDevice;
-use crate::devices::ValidLease;
+use crate::devices::{NamedDevice, ValidLease};
 use crate::net::HardwareAddress;
 use crate::tables::{Kind, RowChange};
 use crate::zone::{Name, Zone, address_record};

@@ -35,7 +35,7 @@ impl Default for LocalNames {
 impl LocalNames {
     /// Whether a change of this row needs an update.
     pub(crate) fn depends_on(id: &RowId) -> bool {
-        id.schema().is::<LocalRecord>() || id.schema().is::<LocalDomain>()
+        id.is::<LocalRecord>() || id.is::<LocalDomain>()
     }
 
     /// Follows the tables after these rows have changed.

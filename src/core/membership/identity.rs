@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-use super::LEVEL;
+use crate::system_tables::LEVEL;
 
 /// The most bytes in a node's name. A name must fit into a DNS label, and many names must fit into one datagram.
 pub const MAX_NAME: usize = 63;

@@ -20,11 +20,10 @@ use super::runtime::{Collector, FocaRequests, TimerKind, after};
 use super::settings::{ANNOUNCE_PERIOD_ALONE, foca_config};
 use super::source::Source;
 use super::suspicions::Suspicion;
-use super::{
-    Health, Identity, LOWEST_LEVEL, Malformed, Member, Output, ProtocolTimer, Roster, Settings, VersionedReport,
-};
+use super::{Health, Identity, Malformed, Member, Output, ProtocolTimer, Roster, Settings, VersionedReport};
 use crate::clock::Now;
 use crate::codec::encode;
+use crate::system_tables::LOWEST_LEVEL;
 
 /// Up to this many members, a node sends its own news to all. In a larger cluster the receivers forward it.
 const SEND_TO_ALL: usize = 64;

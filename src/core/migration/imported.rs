@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::blocking::{IMPORTED_ZONE, imported_zone, special_label};
 use crate::local::{
     DomainMode, LocalDomain, LocalDraft, LocalEdit, LocalMatch, LocalRecord, LocalSource, MAX_ADDED_RECORDS,
     is_exception,
 };
+use crate::policy::{IMPORTED_ZONE, imported_zone, special_label};
 use crate::settings::{SettingLog, strings};
 use crate::tables::{Row, Tables};
 use crate::zone::{Change, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Zone, address_in};

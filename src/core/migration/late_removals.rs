@@ -10,9 +10,9 @@ use serde_json::Value;
 
 use super::imported::{is_converted, local_name, stored_rows};
 use super::policy::{PolicyRecord, PolicyRecords, is_moved};
-use crate::blocking::{Group, Pause, Subscription, policy_zone};
 use crate::devices::Device;
 use crate::local::LocalRecord;
+use crate::policy::{Group, Pause, Subscription, policy_zone};
 use crate::replica::{Batch, ClientRequest, Dot, EditOrigin, EditSource, ZoneReplica};
 use crate::tables::cell::is_cell;
 use crate::tables::kind::{from_fields, to_fields};
@@ -105,7 +105,7 @@ fn of_policy<'r>(
     }
     let [moved, left] = records.map(|records| {
         let records = Vec::from_iter(records.iter().map(|key| Change::Add(RecordKey::clone(key).with_ttl(0))));
-        PolicyRecords::default().rows_after(&records, &Tables::new(Arc::clone(&tables.sealer)))
+        PolicyRecords::default().rows_after(&records, &tables.emptied())
     });
     let of_row = |id: &RowId| {
         merged::<Subscription>(id, [&moved.lists, &left.lists], tables)
@@ -118,10 +118,10 @@ fn of_policy<'r>(
 
 /// A three-way merge in which every value that was written since the move wins. A removed row stays if its lists have changed since.
 fn merged<K: Kind + PartialEq>(id: &RowId, rows: [&BTreeMap<String, K>; 2], tables: &Tables) -> Option<RowChange> {
-    let stored = tables.get::<K>(&id.key).filter(|_| id.schema().is::<K>())?.value;
+    let stored = tables.get::<K>(&id.key).filter(|_| id.is::<K>())?.value;
     let [moved, left] = rows.map(|rows| rows.get(&id.key).map(to_fields));
-    let decoded = Decoded::new(id.schema(), tables.records(id), tables.context());
-    let moved = moved.filter(|_| is_moved(id.schema(), &decoded))?;
+    let decoded = Decoded::new(tables.schema(id), tables.records(id), tables.context());
+    let moved = moved.filter(|_| is_moved(tables.schema(id), &decoded))?;
     let written = decoded.cells.iter().filter(|(cell, _)| !cell.is_copy());
     let written = BTreeSet::from_iter(written.map(|(cell, _)| (&cell.register.field, cell.register.element.clone())));
     let mut fields = to_fields(stored);

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use super::imported::{entry_of, is_imported, is_local_entry, local_name, rows_of};
 use super::policy::{PolicyRecord, PolicyRecords};
-use crate::blocking::{imported_zone, policy_zone};
+use crate::policy::{imported_zone, policy_zone};
+use crate::replica::migration::is_row_owner;
 use crate::tables::Tables;
 use crate::zone::{Change, Name, NameEntry, Record, RecordKey, RecordType, Soa, Zone};
 
@@ -120,11 +121,6 @@ pub fn is_screened(origin: &Name) -> bool {
 
 fn may_have_old_forms(origin: &Name, tables: &Tables) -> bool {
     *origin == policy_zone() || is_imported(origin, tables)
-}
-
-/// Whether a name is in the zone `rpz`, and its records define a group, a device, a list or a pause.
-pub(crate) fn is_row_owner(owner: &Name) -> bool {
-    PolicyRecord::at(owner.as_wire()).is_some() && owner.is_at_or_below(&policy_zone())
 }
 
 /// Whether the records of an owner in a zone define a group, a device, a list, a pause or a local name.

@@ -4,13 +4,12 @@ use std::sync::Arc;
 
 use super::transaction::{Part, Transaction};
 use super::wait::{Spread, Wait};
-use crate::blocking::ChangeOutcome;
+use crate::blocking::{ChangeOutcome, ChangeRefused};
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::replica::{
     CatalogDraft, DropRefused, EditOrigin, EditSource, EditTerms, FileNote, IncarnationId, NoteKind, Rival, Stated,
     VersionHash, WholeSource, change_catalog_notes,
 };
-use crate::tables::ChangeRefused;
 use crate::zone::{Change, Name, Prerequisite, RecordKey, RecordType, Zone, catalog_name};
 
 /// A request to change something.

@@ -9,8 +9,9 @@ use super::authorship::repeat_edits;
 use super::state::NodeState;
 use super::{Command, Edit, Severity};
 use crate::cluster_state::EntryChange;
-use crate::replica::{EditMode, EditRequest, EditSource, VersionVector, ZoneReplica, ZoneState};
-use crate::tables::{DeletedZone, Deletion, Kind, MissedChange, Recreation, RowChange};
+use crate::replica::{EditMode, EditRequest, EditSource, MissedChange, VersionVector, ZoneReplica, ZoneState};
+use crate::system_tables::{DeletedZone, Deletion, Recreation};
+use crate::tables::{Kind, RowChange};
 use crate::zone::{Change, Name, RecordKey, Zone};
 
 /// The deletions of one name that are remembered.

@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use super::state::NodeState;
 use super::{Severity, wire};
-use crate::membership::{Identity, LEVEL, LOWEST_LEVEL};
-use crate::tables::ClusterLevel;
+use crate::codec::PROTOCOL;
+use crate::membership::Identity;
+use crate::system_tables::{ClusterLevel, LEVEL, LOWEST_LEVEL};
 
 /// How long the status reports a node of an incompatible release after its last message.
 const WARNING_TIME: Duration = Duration::from_mins(1);
@@ -66,7 +67,7 @@ impl NodeState {
     pub(super) fn admits_request(&self, payload: &[u8]) -> bool {
         match payload.first() {
             Some(&LOWEST_LEVEL) => self.levels.stored == LOWEST_LEVEL && self.has_previous_member(),
-            first => first != Some(&wire::PROTOCOL),
+            first => first != Some(&PROTOCOL),
         }
     }
 

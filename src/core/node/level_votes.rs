@@ -12,8 +12,9 @@ use rand::seq::IteratorRandom;
 use super::state::NodeState;
 use super::wire::{self, Extension};
 use super::{Command, Node};
-use crate::membership::{LEVEL, Membership};
-use crate::tables::{ClusterLevel, RowChange};
+use crate::membership::Membership;
+use crate::system_tables::{ClusterLevel, LEVEL};
+use crate::tables::RowChange;
 
 /// How long a vote counts. Members repeat it every second.
 const VOTE_TIME: Duration = Duration::from_secs(3);

@@ -75,7 +75,6 @@ pub use status::{MemberStatus, NodeStatus, ZoneStatus};
 pub use transaction::{Part, Transaction};
 pub use version_search::{SearchResult, VersionSearch};
 pub use wait::{Spread, Wait, WaitFor};
-pub use wire::PROTOCOL;
 
 /// The time after which a request to a peer counts as failed.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);

@@ -20,10 +20,11 @@ use super::{
     Applied, Command, Effect, Event, InboundId, NodeConfig, PersistId, RequestId, Severity, SharedMembership, Ticket,
 };
 use crate::clock::Now;
-use crate::membership::{DIGEST_LEVEL, Identity, LEVEL, MemberEventKind, Output};
+use crate::membership::{Identity, MemberEventKind, Output};
 use crate::readiness::{Readiness, ReadinessState};
 use crate::replica::{Changed, Replica, StoredState, Write};
 use crate::report::WriteFailure;
+use crate::system_tables::{DIGEST_LEVEL, LEVEL};
 use crate::zone::{Name, Zone, ZoneSet};
 
 /// The usual [`NodeConfig::waiting_bytes`]: some seconds of fast large edits.

@@ -2,14 +2,15 @@
 
 use super::state::NodeState;
 use super::{Command, CommandError, Declare, DirectEdit, Edit, Node, Part, Transaction};
-use crate::blocking::{BlockingChange, imported_zone, policy_zone};
+use crate::blocking::BlockingChange;
 use crate::cluster_state::EntryChange;
-use crate::membership::CONVERSION_LEVEL;
 use crate::migration::{
     CONVERSION, has_convertible_rows, imported_names, is_imported, is_screened, late_removals, screen_changes,
     screen_zone,
 };
+use crate::policy::{imported_zone, policy_zone};
 use crate::replica::{ClientRequest, EditOrigin, EditSource};
+use crate::system_tables::CONVERSION_LEVEL;
 use crate::zone::{Change, Name, Zone, catalog_name};
 
 /// The versions that were last searched for old forms.

@@ -3,11 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::{Declare, Part, Transaction};
-use crate::blocking::{
-    BlockingChange, Group, Subscription, file_of, filter_url, group_origin, list_origin, policy_zone, zone_of_removed,
-};
+use crate::blocking::{BlockingChange, file_of, filter_url, zone_of_removed};
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::migration::PolicyRecord;
+use crate::policy::{Group, Subscription, group_origin, list_origin, policy_zone};
 use crate::tables::Tables;
 use crate::zone::{Change, Name, RecordType, Zone, rdata};
 

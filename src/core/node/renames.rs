@@ -10,8 +10,9 @@ use std::time::Duration;
 use super::edits::Edits;
 use super::state::NodeState;
 use super::{Command, Part, Transaction};
-use crate::blocking::{Blocking, BlockingChange, GroupMember, Holder, LateChanges, Reference, policy_zone};
+use crate::blocking::{Blocking, BlockingChange, Holder, LateChanges, Reference};
 use crate::devices::Device;
+use crate::policy::{GroupMember, policy_zone};
 use crate::replica::{Batch, ClientRequest, EditSource, ZoneReplica};
 use crate::tables::Tables;
 use crate::zone::RecordKey;
@@ -75,7 +76,7 @@ fn late_changes([catalog, policy]: [&ZoneReplica; 2], blocking: &Blocking, table
         // A rename counts once both of its edits have arrived.
         let Some(of_rules) = batch.source.request.as_ref().and_then(|it| policy.requested(it)) else { continue };
         let new_names = names_in(batch.adds.iter(), tables);
-        for (name, addresses) in tables.devices_in(batch.removes.iter().map(|(key, _)| key)) {
+        for Device { name, addresses } in tables.rows_in(batch.removes.iter().map(|(key, _)| key)) {
             let new_name = addresses.first().and_then(|address| new_names.get(address)).cloned();
             for (renames, batch) in renames.iter_mut().zip([batch, of_rules]) {
                 renames.push(Rename {

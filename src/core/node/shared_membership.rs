@@ -17,7 +17,8 @@ use super::wire::{self, Datagram, Extension, MAX_RUMOUR, MemberQuestion};
 use crate::access::Revocations;
 use crate::clock::Now;
 use crate::inquiry::{Inquiry, Reply};
-use crate::membership::{Identity, LEVEL, Malformed, Membership, Output, ProtocolTimer, Roster};
+use crate::membership::{Identity, Malformed, Membership, Output, ProtocolTimer, Roster};
+use crate::system_tables::LEVEL;
 
 /// Ids of inquiries with this bit are not the node's, which counts from 1.
 const WITHOUT_NODE: u64 = 1 << 63;

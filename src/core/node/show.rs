@@ -3,9 +3,9 @@
 use super::node::Node;
 use super::{MemberStatus, NodeStatus, ZoneStatus};
 use crate::access::ZonePrivacy;
-use crate::blocking::imported_zone;
 use crate::clock::Now;
 use crate::membership::{Identity, Member, MemberState};
+use crate::policy::imported_zone;
 use crate::readiness::ReadinessState;
 use crate::replica::{ZoneReplica, ZoneState};
 use crate::secondary::CatalogZone;

@@ -19,9 +19,11 @@ use super::snapshot::Snapshot;
 use super::wire::WireError;
 use super::{Applied, CommandError, Effect, NodeConfig, RequestId, Severity, Ticket};
 use crate::clock::Now;
-use crate::membership::{Identity, LEVEL, Member, Membership, Output, next_generation};
+use crate::membership::{Identity, Member, Membership, Output, next_generation};
 use crate::readiness::ReadinessHistory;
+use crate::registry::TABLES;
 use crate::replica::{ActorId, Changed, EditSource, Facts, IncarnationId, Replica, StoredState, Write, ZoneReplica};
+use crate::system_tables::LEVEL;
 use crate::tables::Tables;
 use crate::zone::{Name, ZoneSet};
 
@@ -82,7 +84,7 @@ impl NodeState {
         let membership_rng = StdRng::seed_from_u64(rng.next_u64());
         let membership = Membership::new(me, config.settings.clone(), seeds, peers, membership_rng);
         let privacy = RememberedPrivacy::new(saved.private_zones.clone(), saved.is_restored);
-        let (mut replica, alarms) = Replica::load(saved);
+        let (mut replica, alarms) = Replica::load(saved, &TABLES);
         replica.set_history_bytes(config.history_bytes);
         let mut out = Outbox::new(now);
         alarms.into_iter().for_each(|alarm| out.report(Severity::Error, alarm));
@@ -95,7 +97,7 @@ impl NodeState {
             bootstrap,
             durability: Durability::new(config.waiting_bytes),
             recent_roots: RecentRoots::default(),
-            tables: Tables::new(Arc::clone(&config.sealer)),
+            tables: Tables::new(&TABLES, Arc::clone(&config.sealer)),
             is_actor_suspect: facts.actor.is_some() && !facts.peers.is_empty(),
             moving_edits: Vec::new(),
             history: ReadinessHistory::default(),

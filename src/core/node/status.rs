@@ -6,9 +6,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::membership::{LEVEL, LOWEST_LEVEL, MemberState};
+use crate::membership::MemberState;
 use crate::readiness::Readiness;
 use crate::report::{DEFAULT_SITE, DiskFault, NodeReport};
+use crate::system_tables::{LEVEL, LOWEST_LEVEL};
 use crate::zone::Name;
 
 /// The status of a node, its members and its zones at one moment.

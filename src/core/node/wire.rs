@@ -5,13 +5,14 @@ use std::net::SocketAddr;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::codec::PROTOCOL;
 use crate::codec::{self, DecodeError};
-
 use crate::inquiry::{Inquiry, Reply};
-use crate::membership::{self, LEVEL, LOWEST_LEVEL, MemberEntry, MemberRecord, RosterDigest, StreamDemand};
+use crate::membership::{self, MemberEntry, MemberRecord, RosterDigest, StreamDemand};
 use crate::replica::{
     ActorId, Batch, DepsBase, Digest, Dot, IncarnationId, Summary, VersionHash, VersionName, VersionVector,
 };
+use crate::system_tables::{LEVEL, LOWEST_LEVEL};
 use crate::zone::Name;
 
 /// The most bytes of batches in one datagram: with its head it is as long as the longest one about membership.
@@ -19,9 +20,6 @@ pub(super) const MAX_RUMOUR: usize = membership::MAX_PAYLOAD - GOSSIP_HEAD;
 /// The most bytes of a [`Gossip`] without batches and points.
 const GOSSIP_HEAD: usize = 60;
 
-/// The version of the encoding, at the start of each message. Requests to members start with the highest level that both support instead,
-/// because a stream does not identify its sender: see the module `level`.
-pub const PROTOCOL: u8 = 5;
 /// The first byte of a datagram with an [`Extension`].
 const EXTENSION: u8 = 6 << KIND_BITS;
 

@@ -6,8 +6,9 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use crate::blocking::{Blocking, CompiledRules, GroupMember, NamePattern, PatternAction, Subject};
+use crate::blocking::{Blocking, CompiledRules, NamePattern, PatternAction, Subject};
 use crate::devices::ClientDevice;
+use crate::policy::GroupMember;
 use crate::zone::wire_parent;
 
 /// The settings `queries.ignore-clients` and `queries.ignore-names`, prepared for lookups.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::blocking::Hours;
+use crate::policy::Hours;
 use crate::zone::Name;
 
 /// Names escape it, and only the last field can be another text.

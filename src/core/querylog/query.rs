@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use super::modification::Modification;
 use super::policy_match::PolicyMatch;
-use crate::blocking::{POLICY_ZONE, group_of, list_of};
 use crate::net::HardwareAddress;
+use crate::policy::{POLICY_ZONE, group_of, list_of};
 use crate::zone::{Name, RecordType, ViewName};
 
 /// Stands for the response code of a query that a policy zone has dropped. Earlier releases show its low bits, NOERROR.

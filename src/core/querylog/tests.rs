@@ -313,7 +313,7 @@ fn the_golden_blocks_and_figures() {
     golden.value("AnswerKind", &block.kinds().expect("it can be read")[0]);
     let rule = LoggedRule {
         subject: "*.ads.test",
-        hours: crate::blocking::Hours::of_label("2000-0700-sat"),
+        hours: crate::policy::Hours::of_label("2000-0700-sat"),
         is_for_client: true,
     };
     golden.value("PolicyMatch", &PolicyMatch::new(&name("rpz."), Some(rule)));

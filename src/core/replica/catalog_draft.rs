@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::notes::{change_notes, is_configuration, remove_notes};
+use super::notes::{change_notes, remove_notes};
 use super::stage::above;
 use super::state::ZoneState;
 use super::zone_replica::ZoneReplica;
@@ -142,7 +142,9 @@ impl Replica {
         // Only the entry of the configuration may describe all parts. Without one, the entry of each zone describes itself.
         let note = match notes.len() {
             0 => by.source.note.clone(),
-            2.. if !changes.iter().filter_map(Change::owner).map(Name::as_wire).any(is_configuration) => String::new(),
+            2.. if !changes.iter().filter_map(Change::owner).any(|it| self.is_configuration(it.as_wire())) => {
+                String::new()
+            }
             _ => notes.join(", "),
         };
         let mut staged = self.stage_catalog_with(&changes, serial, by.noting(note))?;

@@ -1,15 +1,45 @@
 //! Decisions about the whole cluster in the history, beside the edits of zones: settings, keys, rules, tokens, users, and which zones follow
 //! other servers.
 
+use std::fmt::Debug;
 use std::sync::Arc;
 
 use super::catalog::TTL;
-use super::notes::is_configuration;
+use super::notes::is_note;
 use super::{Authorship, Batch, Cause, EditOrigin, HistoryEntry, HistoryHead, Replica, Write};
-use crate::tables::{is_logged, is_policy_cell, row_counts};
 use crate::zone::{DeltaRecorder, Record, RecordKey, Zone, ZoneDelta, catalog_name};
 
+/// What the history needs to know about the rows in the catalog. Owners are in wire form.
+pub trait CatalogRows: Debug + Sync {
+    /// Whether the history has the changes at a name.
+    fn is_logged(&self, owner: &[u8]) -> bool;
+    /// Whether a name belongs to the blocking configuration.
+    fn is_policy_cell(&self, owner: &[u8]) -> bool;
+    /// The numbers of rows that these removed and added records had before and have after a change.
+    fn row_counts(&self, removed: &[Record], added: &[Record]) -> [u64; 2];
+}
+
+/// A catalog without rows, which only lists zones.
+impl CatalogRows for () {
+    fn is_logged(&self, _: &[u8]) -> bool {
+        false
+    }
+
+    fn is_policy_cell(&self, _: &[u8]) -> bool {
+        false
+    }
+
+    fn row_counts(&self, _: &[Record], _: &[Record]) -> [u64; 2] {
+        [0, 0]
+    }
+}
+
 impl Replica {
+    /// Whether the catalog's records at this owner belong to the configuration: a logged row, or a note about a zone.
+    pub(super) fn is_configuration(&self, owner: &[u8]) -> bool {
+        self.rows.is_logged(owner) || is_note(owner)
+    }
+
     /// Records the decisions in these edits of the catalog. `before` is the catalog without them. If there is no edit, a member has
     /// sent the whole catalog.
     pub(super) fn record_decisions(&mut self, before: &Zone, edits: &[Arc<Batch>]) -> Vec<Write> {
@@ -36,13 +66,13 @@ impl Replica {
 
     /// The entry for an edit of the catalog, if it changes the configuration.
     pub(super) fn decided(&self, batch: &Batch) -> Option<HistoryEntry> {
-        // Of the nodes' own edits, a rollback of the zone `rpz` needs those that convert its rows. They are a part of a set.
-        let is_listed = match (batch.source.origin, &batch.source.request) {
-            (EditOrigin::System, None) => return None,
-            (EditOrigin::System, Some(_)) => is_policy_cell,
+        let is_listed = |owner: &[u8]| match (batch.source.origin, &batch.source.request) {
+            (EditOrigin::System, None) => false,
+            // Of the nodes' own edits, a rollback of the zone `rpz` needs those that convert its rows. They are a part of a set.
+            (EditOrigin::System, Some(_)) => self.rows.is_policy_cell(owner),
             // Notes are only logged as a part of a change that has an id, so that they stay with its other parts.
-            (_, Some(_)) => is_configuration,
-            (_, None) => is_logged,
+            (_, Some(_)) => self.is_configuration(owner),
+            (_, None) => self.rows.is_logged(owner),
         };
         let record = |key: &RecordKey| is_listed(key.owner.as_wire()).then(|| key.clone().with_ttl(TTL));
         let removed: Vec<Record> = batch.removes.iter().filter_map(|(key, _)| record(key)).collect();
@@ -55,7 +85,7 @@ impl Replica {
     fn received(&self, before: &Zone) -> Option<HistoryEntry> {
         let (now, mut recorder) = (self.catalog_snapshot(), DeltaRecorder::new(self.history_bytes));
         for (old, new) in before.differing(now) {
-            if old.or(new).is_some_and(|entry| is_logged(entry.owner())) {
+            if old.or(new).is_some_and(|entry| self.rows.is_logged(entry.owner())) {
                 recorder.node(old, new);
             }
         }
@@ -64,7 +94,7 @@ impl Replica {
 
     /// The entry has no serials: between two of them, the catalog has changed in other ways.
     fn entry(&self, cause: Cause, delta: ZoneDelta) -> Option<HistoryEntry> {
-        let [removed, added] = row_counts(&delta.removed, &delta.added);
+        let [removed, added] = self.rows.row_counts(&delta.removed, &delta.added);
         (delta.removed.len() + delta.added.len() > 0).then(|| HistoryEntry {
             zone: catalog_name(),
             incarnation: Some(self.catalog_id()),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{Cause, EditSource, HistoryError, HistoryPage, HistoryWalk, Unreachable, VersionHash};
-use crate::migration::remove_former_alias_addresses;
+use crate::replica::migration::remove_former_alias_addresses;
 use crate::zone::{Rdata, RecordKey, RecordType, Zone, ZoneDelta, served_serial};
 
 /// The number of versions that a search remembers. One of them is probably a version that another member has served

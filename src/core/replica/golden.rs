@@ -88,7 +88,7 @@ fn content() -> Zone {
 
 /// A replica that has created the zone and changed it in each way that leaves a trace in its state.
 fn replica() -> Replica {
-    let mut replica = Replica::load(StoredState::default()).0;
+    let mut replica = Replica::load(StoredState::default(), &()).0;
     let origin = name("corp.example.");
     let deployed = [origin.clone()].into();
     let staged = replica.stage_create(&[content()], &deployed, &source(), ACTOR, 1_700_000_000_000);

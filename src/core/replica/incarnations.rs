@@ -243,7 +243,7 @@ mod tests {
 
     /// The batches of another node that created the same zone alone and deleted it.
     fn made_and_deleted_elsewhere() -> Vec<Arc<Batch>> {
-        let (mut other, actor) = (Replica::load(StoredState::default()).0, ActorId([2; 16]));
+        let (mut other, actor) = (Replica::load(StoredState::default(), &()).0, ActorId([2; 16]));
         let made = other.stage_create(&[content()], &Default::default(), &source(), actor, 1).expect("it is new");
         let mut news = other.commit(made).news;
         let deleted = other.stage_delete(&zone(), Author { source: source(), actor, wall_ms: 2 }).expect("it is there");
@@ -268,7 +268,7 @@ mod tests {
 
     #[test]
     fn a_new_version_of_a_secondary_zone_visits_no_other_zone() {
-        let mut replica = Replica::load(StoredState::default()).0;
+        let mut replica = Replica::load(StoredState::default(), &()).0;
         let transfer = |replica: &mut Replica, serial| {
             let mut version = content().to_content();
             version.soa.serial = serial;
@@ -289,7 +289,7 @@ mod tests {
 
     #[test]
     fn what_was_served_is_served_on_after_a_restart() {
-        let mut replica = Replica::load(StoredState::default()).0;
+        let mut replica = Replica::load(StoredState::default(), &()).0;
         let made =
             replica.stage_create(&[content()], &Default::default(), &source(), ActorId([1; 16]), 1).expect("it is new");
         replica.commit(made);
@@ -299,14 +299,14 @@ mod tests {
         let stub = replica.catalog().stub(&zone()).expect("the other node left one");
         let served = replica.served().get(&zone()).cloned().expect("this node's listing was not seen by the deletion");
         assert!(stub.serial >= served.serial(), "so another incarnation would have to rise above it first");
-        let mut again = Replica::load(saved(&mut replica)).0;
+        let mut again = Replica::load(saved(&mut replica), &()).0;
         assert_eq!(again.served().get(&zone()), Some(&served));
         assert_eq!(again.take_wanted(), [Wanted::DeleteIfUnused { zone: zone() }].into(), "no serial is raised");
     }
 
     #[test]
     fn an_incarnation_that_was_removed_while_its_listing_was_on_its_way_to_disk_is_stored_again() {
-        let mut replica = Replica::load(StoredState::default()).0;
+        let mut replica = Replica::load(StoredState::default(), &()).0;
         let made =
             replica.stage_create(&[content()], &Default::default(), &source(), ActorId([1; 16]), 1).expect("it is new");
         let mut elsewhere = made_and_deleted_elsewhere().into_iter();

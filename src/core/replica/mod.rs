@@ -34,6 +34,7 @@ mod listing;
 mod log;
 mod marks;
 
+pub mod migration;
 mod missed;
 mod notes;
 mod owner_cache;
@@ -87,6 +88,7 @@ pub(crate) use catalog::{change_catalog_notes, zone_label};
 pub use change::{ChangeKey, TAKEN_OVER, change_key};
 pub use change_kind::ChangeKind;
 pub use copied_set::keep_changed_copies;
+pub use decided::CatalogRows;
 pub(crate) use found_version::added_by;
 pub use found_version::{FoundVersion, MissingVersion, VersionName, find_version};
 pub use history::{
@@ -95,6 +97,7 @@ pub use history::{
 pub use id::{ActorId, Digest, Dot, Hlc, IncarnationId, Stamp};
 pub use inspect::{ShadowRule, Shadowed, Standing, UnservedRecords};
 pub use marks::signing_plans;
+pub use missed::MissedChange;
 pub use notes::{ZoneNote, change_notes, has_notes, is_note, rrset_notes, zone_notes};
 pub use packed::{is_added_since, is_bound_to_declaration, is_declared};
 pub use persist::{Facts, FileNote, LastEdits, STORE_FORMAT, SavedZone, StoredState, Write, WriteSet};

@@ -10,7 +10,6 @@ use std::sync::LazyLock;
 
 use super::catalog::{below_ext, replace_records, texts_at, zone_label};
 use super::state::ZoneState;
-use crate::tables::is_logged;
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, ZoneSet, catalog_name, is_wire_at_or_below, rdata};
 
 static NOTES: LazyLock<Name> = LazyLock::new(|| below_ext("notes"));
@@ -42,11 +41,6 @@ pub fn rrset_notes(zones: &ZoneSet, origin: &Name) -> Vec<ZoneNote> {
 /// Whether a name of the catalog, given in wire form, has notes.
 pub fn is_note(owner: &[u8]) -> bool {
     is_wire_at_or_below(owner, NOTES.as_wire())
-}
-
-/// Whether the catalog's records at this owner belong to the configuration: a logged row, or a note about a zone.
-pub(super) fn is_configuration(owner: &[u8]) -> bool {
-    is_logged(owner) || is_note(owner)
 }
 
 /// The changes of the catalog that remove and add notes about a zone.

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::decided::CatalogRows;
 use super::edit::unreceivable;
 use super::edit_error::refuse_reserved;
 use super::history::DEFAULT_ENTRY_BYTES;
@@ -23,6 +24,7 @@ use crate::zone::{Change, Name, RecordType, Zone, ZoneSet, catalog_name, is_wire
 /// All zones of one node.
 #[derive(Clone, Debug)]
 pub struct Replica {
+    pub(super) rows: &'static dyn CatalogRows,
     catalog: ZoneReplica,
     catalog_id: IncarnationId,
     pub(super) listed: Catalog,
@@ -138,7 +140,7 @@ impl Changed {
 
 impl Replica {
     /// Restores the replica from the store. Also returns messages for the operator.
-    pub fn load(saved: StoredState) -> (Replica, Vec<String>) {
+    pub fn load(saved: StoredState, rows: &'static dyn CatalogRows) -> (Replica, Vec<String>) {
         let genesis = catalog_genesis();
         let catalog_id = genesis.incarnation();
         let (mut catalog, mut zones, mut alarms) = (ZoneReplica::new(genesis.clone(), true), BTreeMap::new(), vec![]);
@@ -190,6 +192,7 @@ impl Replica {
         };
         let in_service = heads.iter().filter_map(shown).collect();
         let mut replica = Replica {
+            rows,
             catalog,
             catalog_id,
             listed,

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{ChangeKind, ClientRequest, EditOrigin, EditSource, MAX_SOURCE_TEXT};
-use crate::migration::kind_from_note;
+use crate::replica::migration::kind_from_note;
 
 /// The variants of [`EditOrigin`] in their order, and the one of cluster level 8.
 #[derive(Serialize, Deserialize)]

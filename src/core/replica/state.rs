@@ -15,13 +15,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::digest::Accumulator;
+use super::migration::is_row_owner;
 use super::owner_order::OwnerOrder;
 use super::owner_state::{OwnerState, RrsetState, Stamps};
 use super::projection::project;
 use super::soa::SoaRegisters;
 use super::{Batch, Digest, Hlc, IncarnationId, Stamp, VersionVector, packed};
 use crate::codec;
-use crate::migration::is_row_owner;
 use crate::zone::{Block, Name, NameMap, RecordKey, RecordType, Rrset, Soa, Zone};
 
 /// The state of one incarnation of a zone. Cheap to clone.

@@ -289,7 +289,8 @@ mod tests {
         let mut content = content();
         let (owner, rdata) = (content.origin.clone(), Rdata::new(content.origin.as_wire()));
         content.add(Record { owner, rtype: RecordType::NS, ttl: 60, rdata });
-        let (mut giver, mut taker) = (Replica::load(StoredState::default()).0, Replica::load(StoredState::default()).0);
+        let (mut giver, mut taker) =
+            (Replica::load(StoredState::default(), &()).0, Replica::load(StoredState::default(), &()).0);
         let source = EditSource::new(EditOrigin::File);
         let made =
             giver.stage_create(&[Zone::from_content(&content)], &Default::default(), &source, ActorId([1; 16]), 1);
@@ -315,7 +316,7 @@ mod tests {
         assert!(writes.iter().any(forgets), "what a failing disk kept of it without a state is not to come back");
         let checkpoint = Some((position, chunks.iter().map(Arc::from).collect()));
         let zones = vec![SavedZone { incarnation, checkpoint, journal: Vec::new() }];
-        let (again, alarms) = Replica::load(StoredState { zones, ..StoredState::default() });
+        let (again, alarms) = Replica::load(StoredState { zones, ..StoredState::default() }, &());
         assert_eq!(alarms, Vec::<String>::new());
         assert_eq!(
             again.listed_zone(incarnation).or(again.retired.get(&incarnation)).map(|zone| zone.state()),

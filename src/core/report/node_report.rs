@@ -4,13 +4,13 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
+use super::held_file::HeldFile;
 use crate::blocking::ListState;
 use crate::readiness::ReadinessState;
 use crate::resolution::UpstreamFacts;
 use crate::secondary::MirrorState;
 use crate::service_address::{OtherMachine, RouterState, ServiceReport};
 use crate::settings::NodeSetting;
-use crate::working_copy::HeldFile;
 
 /// The site of all nodes without the setting `site`.
 pub const DEFAULT_SITE: &str = "default";

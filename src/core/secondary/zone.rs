@@ -108,7 +108,7 @@ impl Kind for MirroredZone {
     }
 
     fn check(&self) -> Result<(), InvalidRow> {
-        if self.primaries.is_empty() { Err(InvalidRow::NoPrimary(self.origin.clone())) } else { Ok(()) }
+        (!self.primaries.is_empty()).ok_or_else(|| InvalidRow::because(format!("{} has no primary", self.origin)))
     }
 
     fn describe(before: Option<&Self>, after: Option<&Self>) -> String {

@@ -14,6 +14,7 @@
 //! - What counts as another machine with the address: `others`.
 
 mod choice;
+mod community;
 mod condition;
 #[cfg(test)]
 mod golden;
@@ -21,6 +22,7 @@ mod heartbeat;
 mod holder;
 mod introduction;
 mod kind;
+mod neighbour;
 mod others;
 mod plan;
 mod report;
@@ -29,11 +31,13 @@ mod summary;
 #[cfg(test)]
 mod tests;
 
+pub use community::Community;
 pub use condition::{NodeCondition, SelfCheck};
 pub use heartbeat::{AddressPart, Claim, Fitness, Heartbeat, HeartbeatError};
 pub use holder::{Holder, HolderEffect, HolderEvent};
 pub use introduction::Introduction;
 pub use kind::{AddressKind, NodeLans};
+pub use neighbour::{BfdTimers, BgpSettings, Neighbour, NeighbourError, RouterAddress};
 pub use others::{Hardware, Sighting};
 pub use plan::{Role, ServicePlan, SiteLimit};
 pub use report::{Drain, Impairment, OtherMachine, RouterSession, RouterState, ServiceReport, ServiceState};

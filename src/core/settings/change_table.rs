@@ -124,6 +124,7 @@ impl Kind for SettingChange {
     const TABLE: &str = "setting-change";
     const NOUN: &str = "change of a setting";
     const ROLE: Role = Role::Managed;
+    const IS_LOG: bool = true;
     const FIELDS: &[Field] = &[
         Field::latest("change").with_sealed_urls(),
         Field::list("removed").with_sealed_urls(),

@@ -5,6 +5,7 @@
 mod change_table;
 mod list_edit;
 mod log;
+mod set;
 mod table;
 mod value;
 

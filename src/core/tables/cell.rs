@@ -158,6 +158,11 @@ fn envelope(record: &RecordKey) -> Option<Envelope> {
     codec::decode(record.rdata.as_wire()).ok().filter(|_| is_cell(record))
 }
 
+/// The key of the row that a cell belongs to.
+pub(super) fn envelope_key(record: &RecordKey) -> Option<String> {
+    envelope(record).map(|envelope| envelope.key)
+}
+
 pub(crate) fn is_cell(record: &RecordKey) -> bool {
     record.rtype == CELL
 }
@@ -170,42 +175,4 @@ pub(super) fn is_sealed(record: &RecordKey) -> bool {
 pub(super) fn table_at(owner: &[u8]) -> Option<&str> {
     let table = wire_parent(owner).filter(|table| wire_parent(table) == Some(ROWS.as_wire()))?;
     std::str::from_utf8(table.get(1..=usize::from(table[0]))?).ok()
-}
-
-/// The tables and keys that a record of the catalog belongs to.
-pub(super) fn places(record: &RecordKey, sealer: &KeySealer) -> Vec<(&'static Schema, String)> {
-    match table_at(record.owner.as_wire()) {
-        Some(table) => Schema::named(table).zip(envelope(record).map(|it| it.key)).into_iter().collect(),
-        None => migration::catalog::places(record, sealer),
-    }
-}
-
-/// Whether the history has the changes at this name of the catalog, given in wire form.
-pub fn is_logged(owner: &[u8]) -> bool {
-    match table_at(owner) {
-        Some(table) => Schema::named(table).is_none_or(|schema| schema.role != Role::Internal),
-        None => migration::catalog::schema_at(owner).is_some_and(|schema| schema.role != Role::Internal),
-    }
-}
-
-/// Whether a name of the catalog, given in wire form, belongs to the blocking configuration.
-pub fn is_policy_cell(owner: &[u8]) -> bool {
-    table_at(owner).and_then(Schema::named).is_some_and(Schema::is_policy)
-}
-
-/// The numbers of rows that these removed and added records of the catalog had before and have after a change.
-pub fn row_counts(removed: &[Record], added: &[Record]) -> [u64; 2] {
-    let no_keys = KeySealer::default();
-    [removed, added].map(|records| {
-        let row = |record: &Record| {
-            let Some(table) = table_at(record.owner.as_wire()) else {
-                return Some((record.owner.to_string(), record.rdata.as_wire().to_vec()));
-            };
-            let record = record.key();
-            let is_tombstone = Cell::decode(&record, &no_keys).is_ok_and(|cell| cell.value.is_none());
-            let key = envelope(&record).filter(|_| !is_tombstone && table != SettingChange::TABLE)?.key;
-            Some((table.to_owned(), key.into_bytes()))
-        };
-        records.iter().filter_map(row).collect::<BTreeSet<_>>().len() as u64
-    })
 }

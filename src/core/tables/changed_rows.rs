@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::cell::{Cell, PRESENCE, places};
+use super::cell::{Cell, PRESENCE};
 use super::kind::{Permission, Role};
 use super::listing::shown;
 use super::store::Tables;
@@ -52,8 +52,8 @@ impl Tables {
             delta.removed.iter().map(|it| (false, it)).chain(delta.added.iter().map(|it| (true, it)))
         {
             let record = record.key();
-            let Some((schema, key)) = places(&record, &self.sealer).pop() else { continue };
-            if schema.role == Role::Internal || schema.is::<SettingChange>() {
+            let Some((schema, key)) = self.places(&record).pop() else { continue };
+            if schema.role == Role::Internal || schema.is_log {
                 continue;
             }
             // The first change of a migrated row also copies its other cells.

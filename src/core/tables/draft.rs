@@ -8,11 +8,10 @@ use serde_json::Value;
 use super::cell::{Author, Cell, Unreadable, is_sealed};
 use super::kind::{Fields, InvalidRow, Kind, Secrecy, from_fields, to_fields};
 use super::merge::Image;
-use super::slot::{Decoded, Trouble};
+use super::slot::{CredentialId, Decoded, Trouble};
 use super::slot_edit::SlotEdit;
 use super::store::{RowId, Tables};
 use super::undo::RowDelta;
-use crate::access::CredentialId;
 use crate::migration;
 use crate::zone::{Change, Record, RecordKey};
 
@@ -74,7 +73,7 @@ impl RowChange {
 
     /// Adds or changes a row. This resolves its conflicts.
     pub fn put<K: Kind>(row: &K) -> RowChange {
-        let id = RowId { table: K::TABLE, key: row.key() };
+        let id = RowId::of::<K>(&row.key());
         RowChange { id, row: Some((row.instance(), to_fields(row))), exists: None, is_revert: false }
     }
 
@@ -148,9 +147,10 @@ impl TableDraft {
 
     /// The same, and records the removal of these list elements even if the row lacks them, so that it wins over a concurrent
     /// addition.
-    pub(super) fn change_dropping(&mut self, change: &RowChange, dropped: &[Value]) -> Result<String, TableError> {
+    pub(crate) fn change_dropping(&mut self, change: &RowChange, dropped: &[Value]) -> Result<String, TableError> {
         let RowChange { id, row, exists, is_revert } = change;
-        let (schema, tables) = (id.schema(), self.tables.clone());
+        let (schema, tables) = (self.tables.schema(id), self.tables.clone());
+        let old_forms = tables.registry.old_forms;
         let decoded = Decoded::new(schema, tables.records(id), tables.context());
         let images = decoded.images(schema);
         let is_later = tables.slot(id).is_some_and(|slot| slot.troubles.contains(&Trouble::Later));
@@ -170,14 +170,17 @@ impl TableDraft {
         if is_settled && before == fields && !decoded.has(Unreadable::Locked) {
             return Ok(String::new());
         }
-        if *is_revert && row.is_none() && migration::policy::is_moved(schema, &decoded) {
+        if *is_revert
+            && row.is_none()
+            && let Some(marker) = old_forms.return_marker(schema, &id.key, &decoded)
+        {
             // The row returns to the zone `rpz`, so a tombstone would delete concurrent changes.
-            self.edit(&Vec::from_iter(tables.records(id).cloned()), &[migration::policy::marker(id)]);
+            self.edit(&Vec::from_iter(tables.records(id).cloned()), &[marker]);
         } else {
             let mut edit = SlotEdit::new(schema, &decoded, &self.author);
             match row {
                 Some((instance, fields)) => edit.write(instance.as_deref(), fields, dropped, *exists == Some(true)),
-                None => edit.remove_all(),
+                None => edit.remove_all(old_forms),
             }
             let (removed, cells) = edit.finish();
             let added = cells.iter().map(|cell| self.encode(id, cell)).collect::<Result<Vec<_>, _>>()?;
@@ -188,8 +191,9 @@ impl TableDraft {
     }
 
     fn encode(&self, id: &RowId, cell: &Cell) -> Result<RecordKey, TableError> {
-        let encode = |seals: bool| cell.encode(id.schema(), &id.key, seals.then_some(&self.tables.sealer));
-        let record = match cell.secrecy(id.schema()) {
+        let schema = self.tables.schema(id);
+        let encode = |seals: bool| cell.encode(schema, &id.key, seals.then_some(&self.tables.sealer));
+        let record = match cell.secrecy(schema) {
             Secrecy::Plain => encode(false),
             Secrecy::Sealed => encode(true),
             Secrecy::SealedUrls => encode(true).or_else(|| encode(false)),
@@ -205,17 +209,18 @@ impl TableDraft {
     pub fn reseal(&mut self, trouble: Trouble) {
         let tables = self.tables.clone();
         for id in tables.with_trouble(trouble) {
-            let decoded = Decoded::new(id.schema(), tables.records(id), tables.context());
+            let schema = tables.schema(id);
+            let decoded = Decoded::new(schema, tables.records(id), tables.context());
             let mut pairs = Vec::new();
-            for (cell, old) in decoded.cells.iter().filter(|(cell, _)| cell.secrecy(id.schema()) != Secrecy::Plain) {
+            for (cell, old) in decoded.cells.iter().filter(|(cell, _)| cell.secrecy(schema) != Secrecy::Plain) {
                 let old = old.filter(|old| is_sealed(old) == (trouble == Trouble::OldKey));
-                pairs.extend(old.cloned().zip(cell.encode(id.schema(), &id.key, Some(&tables.sealer))));
+                pairs.extend(old.cloned().zip(cell.encode(schema, &id.key, Some(&tables.sealer))));
             }
             for old in decoded.old {
                 if let Some((_, new)) =
-                    migration::catalog::resealed(old, &tables.sealer).filter(|(own, _)| *own == trouble)
+                    tables.registry.old_forms.resealed(old, &tables.sealer).filter(|(own, _)| *own == trouble)
                 {
-                    self.kept_authors.insert(new.clone(), migration::catalog::author_of(old, tables.context()));
+                    self.kept_authors.insert(new.clone(), tables.registry.old_forms.author_of(old, tables.context()));
                     pairs.push((old.clone(), new));
                 }
             }
@@ -228,9 +233,10 @@ impl TableDraft {
     pub fn expire_tombstones(&mut self, time_ms: u64) {
         let tables = self.tables.clone();
         for id in tables.with_tombstones_before(time_ms) {
-            let decoded = Decoded::new(id.schema(), tables.records(id), tables.context());
+            let schema = tables.schema(id);
+            let decoded = Decoded::new(schema, tables.records(id), tables.context());
             let expired = decoded.tombstones().filter(|(at_ms, _)| *at_ms < time_ms).map(|(_, record)| record.clone());
-            let is_removed = decoded.old.is_empty() && decoded.images(id.schema()).is_empty();
+            let is_removed = decoded.old.is_empty() && decoded.images(schema).is_empty();
             let is_old = || decoded.cells.iter().all(|(cell, _)| cell.author.at_ms < time_ms);
             // Concurrent changes of a removed row go with its tombstone.
             let removed: Vec<_> =
@@ -251,14 +257,15 @@ impl TableDraft {
 
     /// Whether the changes concern the blocking configuration.
     pub fn changes_policy(&self) -> bool {
-        self.changed.iter().any(|id| id.schema().is_policy())
+        self.changed.iter().any(|id| self.tables.schema(id).is_policy())
     }
 
     /// The edit of the catalog.
     pub fn finish(self) -> Vec<Change> {
         let RowDelta { mut removed, mut added } = self.delta;
-        let author = |record: &RecordKey| self.kept_authors.get(record).unwrap_or(&self.author);
-        let (old_notes, new_notes) = migration::catalog::author_notes(&removed, &added, author, self.before.context());
+        let author = |record: &RecordKey| self.kept_authors.get(record).unwrap_or(&self.author).clone();
+        let (old_notes, new_notes) =
+            self.before.registry.old_forms.author_records([&removed, &added], &author, self.before.context());
         removed.extend(old_notes);
         added.extend(new_notes);
         let add = |RecordKey { owner, rtype, rdata }| Change::Add(Record { owner, rtype, ttl: 0, rdata });

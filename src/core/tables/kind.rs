@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::blocking::{GroupMember, InvalidShortName};
+use crate::policy::{GroupMember, InvalidShortName};
 use crate::users::InvalidUserName;
 use crate::zone::Name;
 
@@ -28,6 +28,8 @@ pub trait Kind: Serialize + DeserializeOwned + Clone + Send + Sync + 'static {
     const CHANGED_BY: Permission = Permission::Admin;
     /// Whether concurrent values of a field are a conflict.
     const HAS_CONFLICTS: bool = Self::ROLE.is_configuration();
+    /// Whether the rows only describe changes of other rows. The history does not show them.
+    const IS_LOG: bool = false;
     /// All fields.
     const FIELDS: &'static [Field];
 
@@ -77,25 +79,14 @@ pub enum Role {
 
 /// Why a row may not be stored.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum InvalidRow {
-    /// The name of a group, a list or a device is invalid.
-    #[error(transparent)]
-    ShortName(#[from] InvalidShortName),
-    /// The name of a user is invalid.
-    #[error(transparent)]
-    UserName(#[from] InvalidUserName),
-    /// A pause ends after the year 9999.
-    #[error("the pause does not end")]
-    EndlessPause,
-    /// This list is neither for all clients nor for a group.
-    #[error("the list {0} has no group")]
-    ListWithoutGroup(String),
-    /// A device has this network as an address.
-    #[error("{0} is not the address of a single device")]
-    NotOneDevice(GroupMember),
-    /// This secondary zone has no primary.
-    #[error("{0} has no primary")]
-    NoPrimary(Name),
+#[error("{0}")]
+pub struct InvalidRow(String);
+
+impl InvalidRow {
+    /// With the message of a reason.
+    pub(crate) fn because(reason: impl ToString) -> InvalidRow {
+        InvalidRow(reason.to_string())
+    }
 }
 
 impl Role {
@@ -233,13 +224,14 @@ pub struct Schema {
     /// See [`Kind::CHANGED_BY`].
     pub changed_by: Permission,
     pub(super) has_conflicts: bool,
+    pub(super) is_log: bool,
     pub(crate) fields: &'static [Field],
     pub(super) read: fn(&Fields) -> Option<Arc<dyn AnyRow>>,
     pub(super) describe: fn(Option<&Fields>, Option<&Fields>) -> String,
 }
 
 impl Schema {
-    pub(super) const fn of<K: Kind>() -> Schema {
+    pub(crate) const fn of<K: Kind>() -> Schema {
         Schema {
             table: K::TABLE,
             noun: K::NOUN,
@@ -247,6 +239,7 @@ impl Schema {
             read_by: K::READ_BY,
             changed_by: K::CHANGED_BY,
             has_conflicts: K::HAS_CONFLICTS,
+            is_log: K::IS_LOG,
             fields: K::FIELDS,
             read: |fields| Some(Arc::new(from_fields::<K>(fields)?)),
             describe: |before, after| {
@@ -255,18 +248,8 @@ impl Schema {
         }
     }
 
-    /// The schema of a table, unless only a later release knows it.
-    pub(crate) fn named(table: &str) -> Option<&'static Schema> {
-        super::registry::SCHEMAS.iter().find(|schema| schema.table == table)
-    }
-
     pub(super) fn field(&self, name: &str) -> Option<&Field> {
         self.fields.iter().find(|field| field.name == name)
-    }
-
-    /// The schemas of the tables that users manage row by row.
-    pub fn listed() -> impl Iterator<Item = &'static Schema> {
-        super::registry::SCHEMAS.iter().filter(|schema| schema.role.is_configuration())
     }
 
     /// Whether the table is a part of the blocking configuration.

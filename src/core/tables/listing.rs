@@ -6,14 +6,14 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::cell::{Author, Cell, places, table_at};
+use super::cell::{Author, Cell, table_at};
 use super::kind::{Field, Fields, Kind, Schema, Secrecy};
 use super::store::Tables;
 use super::undo::rows_in;
-use crate::blocking::GroupMember;
 use crate::devices::Device;
 use crate::encryption::shown_url;
 use crate::migration::PolicyRows;
+use crate::policy::GroupMember;
 use crate::zone::RecordKey;
 
 /// A row of the cluster's configuration.
@@ -32,42 +32,37 @@ pub struct ListedRow {
 }
 
 impl Tables {
-    /// The rows of a table, in the order of their keys. `policy` has the blocking configuration, including its records.
-    pub fn listing(&self, schema: &Schema, policy: &PolicyRows) -> Vec<ListedRow> {
-        let listed = |key: &String, mut all: Fields, Author { at_ms, node, who }: &Author| {
-            let shown = |field: &Field| Some((field.name.to_owned(), shown(field, all.remove(field.name)?)));
-            let fields = schema.fields.iter().filter(|field| field.is_listed).filter_map(shown).collect();
-            ListedRow { key: key.clone(), fields, who: who.clone(), node: node.clone(), changed_ms: *at_ms }
+    /// The rows of a table, in the order of their keys.
+    pub(crate) fn listing(&self, schema: &Schema) -> Vec<ListedRow> {
+        self.untyped(schema.table).map(|(key, row)| listed(schema, key, row.value.fields(), &row.author)).collect()
+    }
+
+    /// The same for these rows, which can have other values than the stored ones.
+    pub(crate) fn listing_of(&self, schema: &Schema, rows: Vec<(&String, Fields)>) -> Vec<ListedRow> {
+        let authors = BTreeMap::from_iter(self.untyped(schema.table).map(|(key, row)| (key, &row.author)));
+        let unknown = Author::default();
+        let row = |(key, fields): (&String, Fields)| {
+            listed(schema, key, fields, authors.get(key).copied().unwrap_or(&unknown))
         };
-        if !schema.is_policy() {
-            return self.untyped(schema.table).map(|(key, row)| listed(key, row.value.fields(), &row.author)).collect();
-        }
-        let (authors, unknown) =
-            (BTreeMap::from_iter(self.untyped(schema.table).map(|(key, row)| (key, &row.author))), Author::default());
-        policy
-            .fields(schema)
-            .into_iter()
-            .map(|(key, fields)| listed(key, fields, authors.get(key).copied().unwrap_or(&unknown)))
-            .collect()
+        rows.into_iter().map(row).collect()
     }
 
     /// The key of a row and the element of its list, if a record of the catalog adds one.
     pub fn element_in<K: Kind, E: DeserializeOwned>(&self, record: &RecordKey) -> Option<(String, E)> {
-        let (_, key) = places(record, &self.sealer).pop().filter(|(schema, _)| schema.is::<K>())?;
+        let (_, key) = self.places(record).pop().filter(|(schema, _)| schema.is::<K>())?;
         let cell = Cell::decode(record, &self.sealer).ok().filter(|cell| cell.value.is_some())?;
         Some((key, serde_json::from_str(&cell.register.element?).ok()?))
     }
 
-    /// The names and addresses of the devices whose whole rows are among these records of the catalog.
-    pub fn devices_in<'r>(&self, records: impl Iterator<Item = &'r RecordKey>) -> Vec<(String, Vec<GroupMember>)> {
-        let cells = records.filter(|record| table_at(record.owner.as_wire()) == Some(Device::TABLE));
-        let rows = rows_in(&cells.cloned().collect(), self);
-        rows.all::<Device>().map(|device| (device.name.clone(), device.addresses.clone())).collect()
+    /// The rows of a table that are whole among these records of the catalog.
+    pub fn rows_in<'r, K: Kind>(&self, records: impl Iterator<Item = &'r RecordKey>) -> Vec<K> {
+        let cells = records.filter(|record| table_at(record.owner.as_wire()) == Some(K::TABLE));
+        rows_in(&cells.cloned().collect(), self).all::<K>().map(|row| row.value.clone()).collect()
     }
 
     /// Describes a cell, such as `group kids: clients 192.0.2.1/32`. `None` if it has no value of its own.
     pub fn describe_cell(&self, record: &RecordKey) -> Option<String> {
-        let (schema, key) = places(record, &self.sealer).pop()?;
+        let (schema, key) = self.places(record).pop()?;
         let cell = Cell::decode(record, &self.sealer).ok()?;
         let (field, value) = (schema.field(&cell.register.field)?, cell.value?);
         let text = match shown(field, cell.register.element.unwrap_or(value).parse().ok()?) {
@@ -78,6 +73,12 @@ impl Tables {
         };
         Some(format!("{} {key}: {} {text}", schema.noun, field.name))
     }
+}
+
+fn listed(schema: &Schema, key: &str, mut all: Fields, Author { at_ms, node, who }: &Author) -> ListedRow {
+    let shown = |field: &Field| Some((field.name.to_owned(), shown(field, all.remove(field.name)?)));
+    let fields = schema.fields.iter().filter(|field| field.is_listed).filter_map(shown).collect();
+    ListedRow { key: key.to_owned(), fields, who: who.clone(), node: node.clone(), changed_ms: *at_ms }
 }
 
 /// A value without the secrets in its URLs.

@@ -5,14 +5,15 @@ use std::collections::{BTreeSet, HashSet};
 use std::ops::Deref;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::cell::{Author, Cell, Unreadable, is_cell, is_sealed};
 use super::kind::{AnyRow, Kind, Role, Schema, Secrecy};
 use super::merge::{Image, Overruled, Registers};
-use crate::access::CredentialId;
-use crate::codec;
+use super::registry::OldForms;
 use crate::encryption::KeySealer;
-use crate::migration;
 use crate::zone::{RecordKey, Zone};
+use crate::{codec, migration};
 
 /// A row with its origin.
 #[derive(Debug)]
@@ -32,6 +33,10 @@ impl<K> Deref for Row<'_, K> {
         self.value
     }
 }
+
+/// Identifies one token, user, TSIG key or rule from its creation to its removal. If it is created again, it has another id.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct CredentialId(pub [u8; 16]);
 
 /// A state of a key that needs attention.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -80,6 +85,7 @@ pub(crate) struct Decoded<'r> {
 /// The context for decoding records.
 #[derive(Clone, Copy)]
 pub(crate) struct Context<'a> {
+    pub(super) old_forms: &'static dyn OldForms,
     pub(crate) sealer: &'a KeySealer,
     /// Has the authors of old forms.
     pub(crate) catalog: Option<&'a Zone>,
@@ -92,13 +98,13 @@ impl<'r> Decoded<'r> {
             match is_cell(record).then(|| Cell::decode(record, context.sealer)) {
                 Some(Ok(cell)) => decoded.cells.push((cell, Some(record))),
                 Some(Err(why)) => decoded.unreadable.push((why, record)),
-                None if migration::catalog::plain(record, context.sealer).is_some() => decoded.old.push(record),
+                None if context.old_forms.is_readable(record, context.sealer) => decoded.old.push(record),
                 None => decoded.unreadable.push((Unreadable::Locked, record)),
             }
         }
         decoded
             .cells
-            .extend(migration::catalog::cells(schema, &decoded.old, context).into_iter().map(|cell| (cell, None)));
+            .extend(context.old_forms.cells(schema, &decoded.old, context).into_iter().map(|cell| (cell, None)));
         decoded
     }
 
@@ -140,9 +146,9 @@ pub(super) struct Slot {
 impl Slot {
     pub(crate) fn new(schema: &Schema, key: &str, records: BTreeSet<RecordKey>, context: Context<'_>) -> Slot {
         let decoded = Decoded::new(schema, &records, context);
-        let (mut rows, mut troubles) = (Vec::new(), sealing_troubles(schema, key, &decoded, context.sealer));
+        let (mut rows, mut troubles) = (Vec::new(), sealing_troubles(schema, key, &decoded, context));
         let images = decoded.images(schema);
-        if images.is_empty() && migration::policy::has_late_cells(&decoded) {
+        if images.is_empty() && context.old_forms.has_late_cells(&decoded) {
             troubles.insert(Trouble::Late);
         }
         for image in images {
@@ -164,7 +170,8 @@ impl Slot {
     }
 }
 
-fn sealing_troubles(schema: &Schema, key: &str, decoded: &Decoded<'_>, sealer: &KeySealer) -> BTreeSet<Trouble> {
+fn sealing_troubles(schema: &Schema, key: &str, decoded: &Decoded<'_>, context: Context<'_>) -> BTreeSet<Trouble> {
+    let Context { old_forms, sealer, .. } = context;
     let of_cell = |(cell, record): &(Cell, Option<&RecordKey>)| {
         let record = record.filter(|_| cell.secrecy(schema) != Secrecy::Plain)?;
         if !is_sealed(record) {
@@ -172,7 +179,7 @@ fn sealing_troubles(schema: &Schema, key: &str, decoded: &Decoded<'_>, sealer: &
         }
         (cell.encode(schema, key, Some(sealer)).as_ref() != Some(record)).then_some(Trouble::OldKey)
     };
-    let of_old = decoded.old.iter().filter_map(|record| Some(migration::catalog::resealed(record, sealer)?.0));
+    let of_old = decoded.old.iter().filter_map(|record| Some(old_forms.resealed(record, sealer)?.0));
     let locked = decoded.has(Unreadable::Locked).then_some(Trouble::Locked);
     decoded.cells.iter().filter_map(of_cell).chain(of_old).chain(locked).collect()
 }

@@ -10,6 +10,7 @@ use super::kind::{Fields, Merge, Schema};
 use super::merge::Registers;
 use super::order;
 use super::ordered_set::OrderedSet;
+use super::registry::OldForms;
 use super::slot::Decoded;
 use crate::migration;
 use crate::zone::RecordKey;
@@ -127,9 +128,9 @@ impl<'d> SlotEdit<'d> {
         OrderedSet::from_iter(replaced.chain(overridden)).into_vec()
     }
 
-    pub(super) fn remove_all(&mut self) {
+    pub(super) fn remove_all(&mut self, old_forms: &dyn OldForms) {
         self.remove_except(None);
-        if self.schema.role.is_configuration() && migration::catalog::lacks_instances(self.schema) {
+        if self.schema.role.is_configuration() && old_forms.lacks_instances(self.schema) {
             self.bury("");
         }
     }

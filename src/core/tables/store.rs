@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use rpds::{RedBlackTreeMapSync as Map, RedBlackTreeSetSync as Set};
 
-use super::cell::{PRESENCE, places, table_at};
+use super::cell::{PRESENCE, table_at};
 use super::kind::{Kind, Schema};
-use super::slot::{Context, Decoded, Row, Slot, StoredRow, Trouble};
-use crate::access::CredentialId;
+use super::registry::{OldForms, Registry};
+use super::slot::{Context, CredentialId, Decoded, Row, Slot, StoredRow, Trouble};
 use crate::encryption::KeySealer;
 use crate::migration;
 use crate::zone::{NameEntry, Rdata, RecordKey, Zone};
@@ -22,29 +22,35 @@ pub struct RowId {
     pub table: &'static str,
     /// The key.
     pub key: String,
+    noun: &'static str,
 }
 
 impl RowId {
     /// The id of a row of this kind.
     pub fn of<K: Kind>(key: &str) -> RowId {
-        RowId { table: K::TABLE, key: key.to_owned() }
+        RowId { table: K::TABLE, key: key.to_owned(), noun: K::NOUN }
     }
 
-    /// The schema of the table.
-    pub fn schema(&self) -> &'static Schema {
-        Schema::named(self.table).expect("ids are made only for registered tables")
+    pub(super) fn in_table(schema: &Schema, key: String) -> RowId {
+        RowId { table: schema.table, key, noun: schema.noun }
+    }
+
+    /// Whether the row is of this kind.
+    pub fn is<K: Kind>(&self) -> bool {
+        self.table == K::TABLE
     }
 }
 
 impl fmt::Display for RowId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", self.schema().noun, self.key)
+        write!(f, "{} {}", self.noun, self.key)
     }
 }
 
 /// See the module.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub struct Tables {
+    pub(super) registry: &'static Registry,
     pub(crate) sealer: Arc<KeySealer>,
     /// The generation of the sealer with which the cells were decrypted.
     generation: u64,
@@ -54,7 +60,7 @@ pub struct Tables {
     slots: BTreeMap<&'static str, Map<String, Arc<Slot>>>,
     aliases: Map<(&'static str, String), String>,
     credentials: Map<CredentialId, RowId>,
-    troubles: Set<(Trouble, RowId)>,
+    troubles: BTreeMap<Trouble, Set<RowId>>,
     tombstones: Set<(u64, RowId)>,
     /// The numbers of records in the tables of later releases.
     later: BTreeMap<String, usize>,
@@ -64,8 +70,39 @@ pub struct Tables {
 
 impl Tables {
     /// Empty tables of a node with these cluster keys.
-    pub fn new(sealer: Arc<KeySealer>) -> Tables {
-        Tables { generation: sealer.generation(), sealer, ..Tables::default() }
+    pub fn new(registry: &'static Registry, sealer: Arc<KeySealer>) -> Tables {
+        let (catalog, policy_version, slots, aliases, credentials, troubles, tombstones, later, revoked) =
+            Default::default();
+        let generation = sealer.generation();
+        Tables {
+            registry,
+            sealer,
+            generation,
+            catalog,
+            policy_version,
+            slots,
+            aliases,
+            credentials,
+            troubles,
+            tombstones,
+            later,
+            revoked,
+        }
+    }
+
+    /// The same without rows.
+    pub(crate) fn emptied(&self) -> Tables {
+        Tables::new(self.registry, Arc::clone(&self.sealer))
+    }
+
+    /// The schema of a row's table.
+    pub fn schema(&self, id: &RowId) -> &'static Schema {
+        self.registry.named(id.table).expect("ids are made only for registered tables")
+    }
+
+    /// The tables and keys that a record of the catalog belongs to.
+    pub(super) fn places(&self, record: &RecordKey) -> Vec<(&'static Schema, String)> {
+        self.registry.places(record, &self.sealer)
     }
 
     /// Moves to another version of the catalog. Returns the rows that may have changed.
@@ -75,27 +112,23 @@ impl Tables {
             changed.extend(self.ids());
             let policy_version =
                 self.policy_version + u64::from(self.generation != self.sealer.generation() || !changed.is_empty());
-            *self =
-                Tables { revoked: Arc::clone(&self.revoked), policy_version, ..Tables::new(Arc::clone(&self.sealer)) };
+            *self = Tables { revoked: Arc::clone(&self.revoked), policy_version, ..self.emptied() };
         }
         let before = std::mem::replace(&mut self.catalog, catalog.cloned());
-        let (mut removed, mut added) = (Vec::new(), Vec::new());
+        let (mut removed, mut added, old_forms) = (Vec::new(), Vec::new(), self.registry.old_forms);
+        let records = |entry| records(entry, old_forms);
         match (&before, catalog) {
             (Some(before), Some(after)) if Arc::ptr_eq(before, after) => {}
             (Some(before), Some(after)) => {
                 let mut notes = BTreeSet::new();
                 for (old, new) in before.differing(after) {
-                    notes.extend(
-                        old.or(new)
-                            .filter(|entry| migration::catalog::is_author_note(entry.owner()))
-                            .map(NameEntry::name),
-                    );
+                    notes.extend(old.or(new).filter(|entry| old_forms.has_author(entry.owner())).map(NameEntry::name));
                     let [old, new] =
                         [old, new].map(|entry| entry.into_iter().flat_map(records).collect::<BTreeSet<_>>());
                     removed.extend(old.difference(&new).cloned());
                     added.extend(new.difference(&old).cloned());
                 }
-                added.extend(migration::catalog::with_notes(after, &notes));
+                added.extend(old_forms.with_authors_at(after, &notes));
             }
             (None, Some(after)) => added.extend(after.iter().flat_map(records)),
             (_, None) => {}
@@ -108,13 +141,13 @@ impl Tables {
     pub(super) fn apply(&mut self, removed: &[RecordKey], added: &[RecordKey]) -> BTreeSet<RowId> {
         let mut changed = BTreeMap::<RowId, BTreeSet<RecordKey>>::new();
         for (record, is_added) in removed.iter().map(|it| (it, false)).chain(added.iter().map(|it| (it, true))) {
-            let places = places(record, &self.sealer);
+            let places = self.places(record);
             if let (Some(table), []) = (table_at(record.owner.as_wire()), &places[..]) {
                 let count = self.later.entry(table.to_owned()).or_default();
                 *count = if is_added { *count + 1 } else { count.saturating_sub(1) };
             }
             for (schema, key) in places {
-                let id = RowId { table: schema.table, key };
+                let id = RowId::in_table(schema, key);
                 let records = changed
                     .entry(id)
                     .or_insert_with_key(|id| self.slot(id).map_or_default(|slot| slot.records.clone()));
@@ -127,14 +160,14 @@ impl Tables {
         }
         let ids = changed.keys().cloned().collect();
         for (id, records) in changed {
-            let slot = (!records.is_empty()).then(|| Slot::new(id.schema(), &id.key, records, self.context()));
+            let slot = (!records.is_empty()).then(|| Slot::new(self.schema(&id), &id.key, records, self.context()));
             self.replace(id, slot);
         }
         ids
     }
 
     fn replace(&mut self, id: RowId, slot: Option<Slot>) {
-        self.policy_version += u64::from(id.schema().is_policy());
+        self.policy_version += u64::from(self.schema(&id).is_policy());
         let table = self.slots.entry(id.table).or_default();
         if let Some(old) = table.get(&id.key) {
             for row in &old.rows {
@@ -142,7 +175,7 @@ impl Tables {
                 row.credential.map(|credential| self.credentials.remove_mut(&credential));
             }
             for trouble in &old.troubles {
-                self.troubles.remove_mut(&(*trouble, id.clone()));
+                self.troubles.entry(*trouble).or_default().remove_mut(&id);
             }
             old.oldest_tombstone_ms.map(|at_ms| self.tombstones.remove_mut(&(at_ms, id.clone())));
         }
@@ -154,7 +187,7 @@ impl Tables {
             row.value.alias().into_iter().for_each(|alias| self.aliases.insert_mut((id.table, alias), id.key.clone()));
             row.credential.into_iter().for_each(|credential| self.credentials.insert_mut(credential, id.clone()));
         }
-        slot.troubles.iter().for_each(|trouble| self.troubles.insert_mut((*trouble, id.clone())));
+        slot.troubles.iter().for_each(|trouble| self.troubles.entry(*trouble).or_default().insert_mut(id.clone()));
         slot.oldest_tombstone_ms.into_iter().for_each(|at_ms| self.tombstones.insert_mut((at_ms, id.clone())));
         table.insert_mut(id.key, Arc::new(slot));
     }
@@ -218,15 +251,15 @@ impl Tables {
     /// The row with this key, also if it does not apply because of [`Trouble::Invalid`].
     pub fn unchecked<K: Kind>(&self, key: &str) -> Option<K> {
         let id = RowId::of::<K>(key);
-        let images = Decoded::new(id.schema(), self.records(&id), self.context()).images(id.schema());
-        let value = (id.schema().read)(&images.into_iter().flatten().next()?.fields)?;
+        let images = Decoded::new(self.schema(&id), self.records(&id), self.context()).images(self.schema(&id));
+        let value = (self.schema(&id).read)(&images.into_iter().flatten().next()?.fields)?;
         (&*value as &dyn Any).downcast_ref().cloned()
     }
 
     /// The elements of the lists of a row that several changes have removed concurrently, in JSON.
     pub fn removed_twice<K: Kind>(&self, key: &str) -> BTreeSet<String> {
         let id = RowId::of::<K>(key);
-        let cells = Decoded::new(id.schema(), self.records(&id), self.context()).cells.into_iter();
+        let cells = Decoded::new(self.schema(&id), self.records(&id), self.context()).cells.into_iter();
         let removed = cells
             .filter(|(cell, _)| cell.value.is_none() && !cell.is_old)
             .filter_map(|(cell, _)| cell.register.element);
@@ -236,13 +269,12 @@ impl Tables {
 
     /// The keys with a trouble.
     pub fn with_trouble(&self, trouble: Trouble) -> impl Iterator<Item = &RowId> {
-        let from = self.troubles.range((trouble, RowId { table: "", key: String::new() })..);
-        from.take_while(move |(own, _)| *own == trouble).map(|(_, id)| id)
+        self.troubles.get(&trouble).into_iter().flatten()
     }
 
     /// Whether a key has a trouble.
     pub fn has_trouble<K: Kind>(&self, key: &str, trouble: Trouble) -> bool {
-        self.troubles.contains(&(trouble, RowId::of::<K>(key)))
+        self.troubles.get(&trouble).is_some_and(|ids| ids.contains(&RowId::of::<K>(key)))
     }
 
     /// The number of rows under a key with [`Trouble::Locked`].
@@ -283,7 +315,8 @@ impl Tables {
     }
 
     pub(crate) fn ids(&self) -> impl Iterator<Item = RowId> {
-        self.slots.iter().flat_map(|(table, slots)| slots.keys().map(|key| RowId { table, key: key.clone() }))
+        let tables = self.slots.iter().filter_map(|(table, slots)| Some((self.registry.named(table)?, slots)));
+        tables.flat_map(|(schema, slots)| slots.keys().map(|key| RowId::in_table(schema, key.clone())))
     }
 
     /// The fields of a row that have concurrent values.
@@ -304,7 +337,7 @@ impl Tables {
 
     /// Whether the addition of a row has lost to a concurrent removal.
     pub fn has_lost_addition(&self, id: &RowId) -> bool {
-        let cells = || Decoded::new(id.schema(), self.records(id), self.context()).cells;
+        let cells = || Decoded::new(self.schema(id), self.records(id), self.context()).cells;
         !self.has_key(id) && cells().iter().any(|(it, _)| it.register.field == PRESENCE && it.value.is_some())
     }
 
@@ -322,13 +355,13 @@ impl Tables {
     }
 
     pub(crate) fn context(&self) -> Context<'_> {
-        Context { sealer: &self.sealer, catalog: self.catalog.as_deref() }
+        Context { old_forms: self.registry.old_forms, sealer: &self.sealer, catalog: self.catalog.as_deref() }
     }
 }
 
 /// The records at a name of the catalog, if they belong to a table.
-fn records(entry: NameEntry<'_>) -> impl Iterator<Item = RecordKey> {
-    let is_ours = table_at(entry.owner()).is_some() || migration::catalog::schema_at(entry.owner()).is_some();
+fn records<'z>(entry: NameEntry<'z>, old_forms: &dyn OldForms) -> impl Iterator<Item = RecordKey> + use<'z> {
+    let is_ours = table_at(entry.owner()).is_some() || old_forms.table_at(entry.owner()).is_some();
     entry.rrsets().filter(move |_| is_ours).flat_map(move |rrset| {
         let owner = entry.name();
         rrset.rdatas().map(move |rdata| RecordKey {

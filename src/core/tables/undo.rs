@@ -7,12 +7,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::cell::{Cell, PRESENCE, Register, Unreadable, is_cell, is_logged, is_policy_cell, places};
+use super::cell::{Cell, PRESENCE, Register, Unreadable, is_cell};
 use super::draft::{RowChange, TableDraft, TableError};
 use super::kind::{Fields, Kind, Permission, Role, Schema, from_fields};
 use super::merge::Image;
+use super::registry::Registry;
 use super::slot::{Context, Decoded};
 use super::store::{RowId, Tables};
+use crate::replica::CatalogRows;
 use crate::zone::{Record, RecordKey, ZoneDelta};
 
 /// The net effect of a change on the tables.
@@ -23,10 +25,10 @@ pub struct RowDelta {
 }
 
 /// The change of one row by an undo.
-#[derive(Debug)]
 pub struct Reversal {
     /// The change.
     pub change: RowChange,
+    schema: &'static Schema,
     present: Option<Fields>,
     /// Whether the restored row is not among the present ones.
     is_new: bool,
@@ -45,20 +47,20 @@ impl Reversal {
 
     /// A description of the change.
     pub fn describe(&self) -> String {
-        (self.change.id.schema().describe)(self.present.as_ref(), self.change.row.as_ref().map(|(_, fields)| fields))
+        (self.schema.describe)(self.present.as_ref(), self.change.row.as_ref().map(|(_, fields)| fields))
     }
 
     /// The credential whose earlier access is restored, such as `token ci`.
     pub fn restored_credential(&self) -> Option<String> {
-        (self.id().schema().role == Role::Credential && self.is_new).then(|| self.id().to_string())
+        (self.schema.role == Role::Credential && self.is_new).then(|| self.id().to_string())
     }
 }
 
 impl RowDelta {
     /// Adds the next edit of the catalog that belongs to the change.
-    pub fn append(&mut self, edit: &ZoneDelta) {
+    pub fn append(&mut self, edit: &ZoneDelta, registry: &Registry) {
         let keys = |records: &'_ [Record]| -> Vec<RecordKey> {
-            records.iter().filter(|record| is_logged(record.owner.as_wire())).map(Record::key).collect()
+            records.iter().filter(|record| registry.is_logged(record.owner.as_wire())).map(Record::key).collect()
         };
         self.record(keys(&edit.removed), keys(&edit.added));
     }
@@ -70,23 +72,24 @@ impl RowDelta {
     }
 
     /// Its part in the blocking configuration.
-    pub fn of_policy(mut self) -> RowDelta {
+    pub fn of_policy(mut self, registry: &Registry) -> RowDelta {
         for side in [&mut self.removed, &mut self.added] {
-            side.retain(|it| is_policy_cell(it.owner.as_wire()));
+            side.retain(|it| registry.is_policy_cell(it.owner.as_wire()));
         }
         self
     }
 
     /// The rows that it changed, except those of later releases.
     pub fn ids(&self, tables: &Tables) -> BTreeSet<RowId> {
-        let places = self.removed.iter().chain(&self.added).flat_map(|record| places(record, &tables.sealer));
-        places.map(|(schema, key)| RowId { table: schema.table, key }).collect()
+        let places = self.removed.iter().chain(&self.added).flat_map(|record| tables.places(record));
+        places.map(|(schema, key)| RowId::in_table(schema, key)).collect()
     }
 
     /// The permission to make the change, and to undo it.
-    pub fn permission(&self) -> Permission {
+    pub fn permission(&self, registry: &Registry) -> Permission {
         let mut records = self.removed.iter().chain(&self.added).peekable();
-        let is_policy = records.peek().is_some() && records.all(|record| is_policy_cell(record.owner.as_wire()));
+        let is_policy =
+            records.peek().is_some() && records.all(|record| registry.is_policy_cell(record.owner.as_wire()));
         if is_policy { Permission::EditPolicy } else { Permission::Admin }
     }
 
@@ -102,12 +105,12 @@ impl RowDelta {
 
     /// Whether the change wrote to a table.
     pub fn writes<K: Kind>(&self, tables: &Tables) -> bool {
-        self.added.iter().flat_map(|record| places(record, &tables.sealer)).any(|(schema, _)| schema.is::<K>())
+        self.added.iter().flat_map(|record| tables.places(record)).any(|(schema, _)| schema.is::<K>())
     }
 
     /// The changes that undo it in these tables, except those of [`Role::Managed`]. A row that is already restored needs none.
     pub fn inverse(&self, tables: &Tables) -> Result<Vec<Reversal>, TableError> {
-        if self.removed.iter().chain(&self.added).any(|it| is_cell(it) && places(it, &tables.sealer).is_empty()) {
+        if self.removed.iter().chain(&self.added).any(|it| is_cell(it) && tables.places(it).is_empty()) {
             return Err(TableError::LaterChange);
         }
         self.by_row(tables).into_iter().filter_map(|(id, sides)| reversal(tables, id, &sides).transpose()).collect()
@@ -128,9 +131,9 @@ impl RowDelta {
         for (side, records) in [&self.removed, &self.added].into_iter().enumerate() {
             for record in records {
                 for (schema, key) in
-                    places(record, &tables.sealer).into_iter().filter(|(schema, _)| schema.role.is_configuration())
+                    tables.places(record).into_iter().filter(|(schema, _)| schema.role.is_configuration())
                 {
-                    by_row.entry(RowId { table: schema.table, key }).or_default()[side].push(record);
+                    by_row.entry(RowId::in_table(schema, key)).or_default()[side].push(record);
                 }
             }
         }
@@ -139,13 +142,13 @@ impl RowDelta {
 }
 
 pub(super) fn rows_in(records: &BTreeSet<RecordKey>, tables: &Tables) -> Tables {
-    let mut rows = Tables::new(Arc::clone(&tables.sealer));
+    let mut rows = tables.emptied();
     rows.apply(&[], &Vec::from_iter(records.iter().cloned()));
     rows
 }
 
 fn reversal(tables: &Tables, id: RowId, sides: &[Vec<&RecordKey>; 2]) -> Result<Option<Reversal>, TableError> {
-    let (schema, context) = (id.schema(), tables.context());
+    let (schema, context) = (tables.schema(&id), tables.context());
     let written = Decoded::new(schema, sides.iter().flatten().copied(), context);
     if written.has(Unreadable::Locked) {
         return Err(TableError::Rotated(schema.noun));
@@ -172,7 +175,7 @@ fn reversal(tables: &Tables, id: RowId, sides: &[Vec<&RecordKey>; 2]) -> Result<
         return Err(TableError::ChangedSince(id));
     }
     if schema.is_policy() && !before.is_empty() && after.is_empty() && now.is_empty() {
-        return restoration(id, &present, sides, context).map(Some);
+        return restoration((schema, id), &present, sides, context).map(Some);
     }
     // Another user has made the same change concurrently, and has not undone it.
     let (own, others): (Vec<_>, Vec<_>) = present
@@ -208,17 +211,17 @@ fn reversal(tables: &Tables, id: RowId, sides: &[Vec<&RecordKey>; 2]) -> Result<
     let row = before.pop();
     let is_new = row.as_ref().is_some_and(|row| now.iter().all(|image| image.fields != row.fields));
     let present = now.into_iter().next().map(|image| image.fields);
-    Ok(Some(Reversal { change: RowChange::revert(id, row), present, is_new }))
+    Ok(Some(Reversal { change: RowChange::revert(id, row), schema, present, is_new }))
 }
 
 /// Restores a removed row of the blocking configuration, with the changes that were concurrent with its removal.
 fn restoration(
-    id: RowId,
+    (schema, id): (&'static Schema, RowId),
     present: &Decoded<'_>,
     [removed, added]: &[Vec<&RecordKey>; 2],
     context: Context<'_>,
 ) -> Result<Reversal, TableError> {
-    let (schema, added) = (id.schema(), BTreeSet::from_iter(added.iter().copied()));
+    let added = BTreeSet::from_iter(added.iter().copied());
     let concurrent =
         Vec::from_iter(present.cells.iter().filter(|(_, record)| record.is_some_and(|it| !added.contains(it))));
     let replaced = BTreeSet::from_iter(concurrent.iter().map(|(cell, _)| &cell.register));
@@ -229,7 +232,7 @@ fn restoration(
     let Some(image) = readable(&merged, schema).and_then(|mut images| images.pop()) else {
         return Err(TableError::Ambiguous(id));
     };
-    Ok(Reversal { change: RowChange::revert(id, Some(image)), present: None, is_new: true })
+    Ok(Reversal { change: RowChange::revert(id, Some(image)), schema, present: None, is_new: true })
 }
 
 fn readable(decoded: &Decoded<'_>, schema: &Schema) -> Option<Vec<Image>> {

@@ -3,8 +3,5 @@
 //! It turns a message into an edit, and the result of an edit into a response. [`crate::access`] decides what a client may do.
 
 mod message;
-mod signature;
 
 pub use message::{UDP_PAYLOAD, ZoneUpdate, ZoneUpdateError, read_record, response};
-pub(crate) use signature::sign_request;
-pub use signature::{ResponseSigner, SignatureCheck, check, message_id};

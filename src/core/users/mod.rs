@@ -1,7 +1,6 @@
 //! Users and API tokens: their tables, their scopes, and the delay after failed logins.
 
 mod failed_logins;
-mod logout;
 mod token;
 mod token_scope;
 mod user;
@@ -9,7 +8,6 @@ mod user_name;
 mod user_scope;
 
 pub use failed_logins::{FailedLogins, WrongPasswords};
-pub use logout::Logout;
 pub use token::Token;
 pub use token_scope::{RecordsScope, ScopeError, TokenScope};
 pub use user::User;

@@ -55,7 +55,7 @@ impl Kind for User {
     }
 
     fn check(&self) -> Result<(), InvalidRow> {
-        User::misnamed(&self.name).map_or(Ok(()), |error| Err(error.into()))
+        User::misnamed(&self.name).map_or(Ok(()), |error| Err(InvalidRow::because(error)))
     }
 
     fn describe(before: Option<&Self>, after: Option<&Self>) -> String {

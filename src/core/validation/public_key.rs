@@ -3,8 +3,7 @@
 use ring::digest;
 use ring::signature::{self, EcdsaVerificationAlgorithm, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey};
 
-use crate::dnssec::key_tag;
-use crate::zone::Name;
+use crate::zone::{Name, key_tag};
 
 /// The flags of a zone key (RFC 4034 §2.1.1) and of a revoked one (RFC 5011 §3).
 const ZONE_KEY: u16 = 0x0100;

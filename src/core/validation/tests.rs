@@ -7,9 +7,8 @@ use proptest::prelude::*;
 use ring::signature::{Ed25519KeyPair, KeyPair};
 
 use super::*;
-use crate::dnssec::key_tag;
 use crate::master::parse_rdata;
-use crate::zone::{Name, Rdata, Record, RecordType, RrsetBuf, nsec3_hash, signed_bytes};
+use crate::zone::{Name, Rdata, Record, RecordType, RrsetBuf, key_tag, nsec3_hash, signed_bytes};
 
 const NOW: i64 = 1_800_000_000;
 const NOERROR: u8 = 0;

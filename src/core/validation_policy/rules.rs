@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::tables::{AcceptedUpstream, InheritedExemptions, NegativeAnchor, SigningUpstream};
-use crate::membership::LEVEL;
-use crate::tables::{ClusterLevel, Tables};
+use crate::system_tables::{ClusterLevel, LEVEL};
+use crate::tables::Tables;
 use crate::zone::{Name, is_wire_at_or_below};
 
 /// See the module.

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use super::file::FileState;
-use super::held::Decision;
 use super::machine::RETRY;
 use super::{DirectoryKind, FileEffect, Hold, HoldReason, SavedText, WorkingCopy};
 use crate::node::{Applied, CommandError, Part};
 use crate::replica::{EditOrigin, EditSource};
+use crate::report::Decision;
 use crate::zone::Name;
 
 impl WorkingCopy {

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::file::{Accepted, File, FileState};
-use super::held::Decision;
 use super::note::Note;
 use super::{
     Arrival, Hold, HoldReason, SavedText, SharedFile, Text, TextHash, WriteObstacle, is_replicated, marker_of,
@@ -13,6 +12,7 @@ use super::{
 use crate::master::{Diagnostic, Marker};
 use crate::node::{Applied, Command, CommandError, Declare, Edit, NoVersion, Part};
 use crate::replica::{EditOrigin, EditSource, FileNote, FoundVersion, WholeSource, is_deleted};
+use crate::report::Decision;
 use crate::zone::{Change, Name, NameMap, PrivateZones, RecordKey, Zone, ZoneSet, serial_gt};
 
 /// How soon the command is repeated if the node accepts no edits at the moment.

@@ -18,7 +18,6 @@ mod answers;
 mod cause;
 mod declared;
 mod file;
-mod held;
 mod includes;
 mod kept;
 mod machine;
@@ -33,7 +32,6 @@ mod text;
 mod version;
 
 pub use cause::{Hold, HoldReason, WriteObstacle};
-pub use held::{Decision, FileRemarks, HeldDiagnostic, HeldFile, HeldOn};
 pub use includes::{BaseOffset, IncludeBases, UnknownBase};
 pub use machine::{DirectoryKind, FileEffect, FileEvent, WorkingCopy};
 pub use note::accepted_note;

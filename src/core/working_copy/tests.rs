@@ -1,14 +1,14 @@
 //! The working copy without files or a node: one event at a time, and the resulting actions.
 
 use std::assert_matches;
+use std::sync::Arc;
+use std::time::Duration;
 
-use super::held::Decision;
 use super::*;
 use crate::node::{Applied, Command, CommandError, NoVersion};
 use crate::replica::{FoundVersion, stub_owner};
+use crate::report::Decision;
 use crate::zone::{Change, Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneSet, catalog_name};
-use std::sync::Arc;
-use std::time::Duration;
 
 const NOW: Duration = Duration::from_secs(1);
 

@@ -91,7 +91,7 @@ pub use rrset::{Rrset, RrsetBuf};
 pub use rrset_drafts::Added;
 pub use rtype::{RecordType, UnknownType};
 pub use serial::{serial_gt, served_serial};
-pub use signed::{signed_bytes, type_bitmap};
+pub use signed::{key_tag, signed_bytes, type_bitmap};
 pub use signer::{RrsetSigner, Signatures, hides_names_below, is_wire_occluded, moves_cut};
 pub use snapshot::{WILDCARD, Zone, ZoneNodes};
 pub use view_name::{InvalidViewName, ViewName};

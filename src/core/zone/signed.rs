@@ -95,6 +95,13 @@ pub fn type_bitmap(types: impl IntoIterator<Item = RecordType>) -> Vec<u8> {
     bitmap
 }
 
+/// The key tag of DNSKEY rdata.
+pub fn key_tag(dnskey: &[u8]) -> u16 {
+    let sum: u32 =
+        dnskey.chunks(2).map(|pair| u32::from(pair[0]) << 8 | pair.get(1).map_or(0, |low| u32::from(*low))).sum();
+    (sum + (sum >> 16)) as u16
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::{Name, Rdata, Record, Soa, ZoneContent};

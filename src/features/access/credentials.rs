@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::state::{AccessFeature, Ctx};
 use crate::access::{Credential, CredentialKind, CredentialUse, RefusedAttempts, Rule, TsigKey};
-use crate::admin::api_request::{ApiRequest, get};
+use crate::api::api_request::{ApiRequest, get};
 use crate::cluster::{ANSWER_TIME, MemberReply};
 use crate::inquiry::{LastUses, ListRefusals, MemberRequest};
 use crate::tables::{Author, Kind, Row};

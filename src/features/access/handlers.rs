@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
 use crate::access::{AccessRule, ClientAction, Rule, RuleError, TsigKey};
-use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::admin::{ApiError, Caller, read};
+use crate::api::api_request::{ApiRequest, get, post_body};
+use crate::api::{ApiError, Caller, read};
 use crate::cluster_state::{EntryChange, ZoneKind};
 use crate::host::random;
 use crate::tables::RowChange;

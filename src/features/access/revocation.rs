@@ -15,7 +15,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::state::AccessFeature;
 use crate::access::{EndedSessions, Removal, Revocations};
-use crate::admin::{ApiError, Caller};
+use crate::api::{ApiError, Caller};
+use crate::blocking::ChangeRefused;
 use crate::cluster::jobs::Job;
 use crate::cluster::{CommandFailed, others};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
@@ -23,7 +24,7 @@ use crate::host::wall_ms;
 use crate::inquiry::{ApplyRevocations, StoreRemoval};
 use crate::node::{CommandError, MemberStatus, NodeStatus, Part};
 use crate::replica::{EditOrigin, EditSource};
-use crate::tables::{ChangeRefused, TableError};
+use crate::tables::TableError;
 use crate::transaction::Confirmation;
 
 /// How long this node's disk may take before another member is asked to store a revocation.

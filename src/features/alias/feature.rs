@@ -9,7 +9,7 @@ use futures_util::future::join_all;
 use super::jobs::{AliasCleanupJob, AliasJob};
 use super::state::AliasFeature;
 use super::target::TargetResolver;
-use crate::admin::Caller;
+use crate::api::Caller;
 use crate::cluster::{ClusterFacts, Gauge, Notice, Parts, Problem, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;

@@ -7,8 +7,8 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use super::state::AliasFeature;
-use crate::admin::Caller;
 use crate::alias::FORMER_ADDRESS_TIME;
+use crate::api::Caller;
 use crate::cluster::Gauge;
 use crate::cluster_state::{ClusterSnapshot, ZoneKind, ZoneOperation};
 use crate::host::unix_time;

@@ -13,9 +13,9 @@ use tokio::time::timeout;
 
 use super::commands;
 use super::restore_job::{RESTORE_FILE, RestoreJob};
-use crate::admin::ApiError;
-use crate::admin::Needs::Admin;
 use crate::admin::routes::{ApiRoute, get};
+use crate::api::ApiError;
+use crate::api::Needs::Admin;
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Cluster, Component, Parts, Tasks};
 use crate::config::Config;

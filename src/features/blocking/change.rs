@@ -11,14 +11,12 @@ use serde::{Deserialize, Serialize};
 
 use super::messages::reason;
 use super::state::{BlockingFeature, Ctx};
-use crate::admin::api_request::{ApiRequest, post_body};
-use crate::admin::{ApiError, ErrorCode, parse_origin, read};
-use crate::blocking::{
-    BlockingChange, GroupClients, Hours, ListPurpose, POLICY_ZONE, Pause, RuleScope, Schedule, Subject, checked_source,
-    group_of, group_origin, is_generated,
-};
+use crate::api::api_request::{ApiRequest, post_body};
+use crate::api::{ApiError, ErrorCode, parse_origin, read};
+use crate::blocking::{BlockingChange, GroupClients, ListPurpose, RuleScope, Subject, checked_source, is_generated};
 use crate::cluster::blocking;
 use crate::node::Part;
+use crate::policy::{Hours, POLICY_ZONE, Pause, Schedule, group_of, group_origin};
 use crate::transaction::{Edited, EditedResponse, Requester, respond};
 use crate::zone::Name;
 

@@ -12,13 +12,13 @@ use tokio::time::{Instant, timeout};
 use super::change::bad;
 use super::lists::services::download_services;
 use super::state::{BlockingFeature, Ctx};
-use crate::admin::ApiError;
-use crate::admin::api_request::{ApiRequest, get};
-use crate::blocking::filter_of;
+use crate::api::ApiError;
+use crate::api::api_request::{ApiRequest, get};
 use crate::blocking::{
-    BlockingChange, ListDraft, REWRITING_FILTERS, SERVICES_FILE, Schedule, WantedFilter, is_short_name, without_quote,
+    BlockingChange, ListDraft, REWRITING_FILTERS, SERVICES_FILE, WantedFilter, filter_of, without_quote,
 };
 use crate::host::spawn_blocking;
+use crate::policy::{Schedule, is_short_name};
 
 /// How long a download of the registry is reused, and a failed one.
 const KEEP: Duration = Duration::from_hours(1);

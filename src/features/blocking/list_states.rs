@@ -5,14 +5,15 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 
 use super::state::{BlockingFeature, Ctx};
-use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, Caller, Remedy};
-use crate::blocking::{ListState, list_origin};
+use crate::api::api_request::{ApiRequest, get};
+use crate::api::{ApiError, Caller, Remedy};
+use crate::blocking::ListState;
 use crate::cluster::{Answers, ClusterFacts, Notice, Problem};
 use crate::encryption::LockedUrl;
 use crate::host::wall_ms;
 use crate::inquiry::ListStates;
 use crate::node::NodeStatus;
+use crate::policy::list_origin;
 
 /// How long a list may fail to refresh before a notice appears, in milliseconds.
 const QUIET_MS: u64 = 3 * 86_400_000;

@@ -1,8 +1,9 @@
 //! The messages about rules that decide an answer, and about parts of the configuration that have no effect.
 
 use crate::answer::{PolicyEffect, PolicyRule};
-use crate::blocking::{Blocklist, POLICY_ZONE, group_of, list_of};
+use crate::blocking::Blocklist;
 use crate::migration::IgnoredRecord;
+use crate::policy::{POLICY_ZONE, group_of, list_of};
 use crate::zone::Name;
 
 /// Adds the remedy to the reason why a record has no effect.

@@ -13,17 +13,18 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::messages::with_remedy;
 use super::state::{BlockingFeature, Ctx};
-use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, Caller, JSON, Needs, Remedy, parse_origin, streamed};
+use crate::api::api_request::{ApiRequest, get};
+use crate::api::{ApiError, Caller, JSON, Needs, Remedy, parse_origin, streamed};
 use crate::blocking::{
-    Blocking, BlockingRefusal, GroupMember, Hours, ListPurpose, ListState, ListedName, Pause, RuleEffect, RuleScope,
-    Schedule, Subject, device_rules, filter_of, filter_url, listed_names, policy_zone, rule_count,
+    Blocking, BlockingRefusal, ListPurpose, ListState, ListedName, RuleEffect, RuleScope, Subject, device_rules,
+    filter_of, filter_url, listed_names, rule_count,
 };
 use crate::cluster::versions;
 use crate::encryption::{is_sealed_url, shown_url, without_credentials};
 use crate::features::local::answered_owner;
 use crate::host::wall_ms;
 use crate::migration::IgnoredRecord;
+use crate::policy::{GroupMember, Hours, Pause, Schedule, policy_zone};
 use crate::transaction::pauses_message;
 use crate::zone::Name;
 

@@ -8,8 +8,7 @@ use super::messages::broken_warning;
 use super::state::BlockingFeature;
 use crate::answer::PolicyEffect;
 use crate::blocking::{
-    BlockingChange, ClientGroup, DeviceRule, GroupMember, Hours, ListPurpose, PolicyZone, RuleScope, Subject, group_of,
-    is_generated, policy_zone, rule_count,
+    BlockingChange, ClientGroup, DeviceRule, ListPurpose, PolicyZone, RuleScope, Subject, is_generated, rule_count,
 };
 use crate::cluster_state::{ClusterSnapshot, EntryChange, ZoneKind};
 use crate::features::local::{answered_owner, local_matches};
@@ -17,6 +16,7 @@ use crate::host::unix_time;
 use crate::local::{LocalRecord, LocalSettings};
 use crate::migration::{dropped_old_form, is_old_form, is_screened};
 use crate::node::{Declare, Part};
+use crate::policy::{GroupMember, Hours, group_of, policy_zone};
 use crate::settings::strings;
 use crate::text::shell_word;
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect, pauses_message};

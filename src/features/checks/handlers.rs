@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use super::report::CheckReport;
 use super::state::{ChecksFeature, Ctx};
-use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, Caller, parse_origin};
+use crate::api::api_request::{ApiRequest, get};
+use crate::api::{ApiError, Caller, parse_origin};
 use crate::checks::{Probers, TargetId, Vote};
 use crate::cluster::blocking;
 use crate::zone::{Name, Zone};

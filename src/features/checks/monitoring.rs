@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::report::{AddressHealth, CheckReport, CheckedAddress};
 use super::state::ChecksFeature;
-use crate::admin::Caller;
+use crate::api::Caller;
 use crate::cluster::{Audience, Gauge, Notice, Problem};
 use crate::node::NodeStatus;
 use crate::text::{plural, span};

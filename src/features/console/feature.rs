@@ -2,9 +2,9 @@
 
 use super::state::ConsoleFeature;
 use super::{find, page};
-use crate::admin::Needs::{Nobody, Reader};
 use crate::admin::routes::{ApiRoute, get, on};
 use crate::admin::{ConsoleFile, console_file};
+use crate::api::Needs::{Nobody, Reader};
 use crate::features::Feature;
 
 impl Feature for ConsoleFeature {

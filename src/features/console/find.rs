@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::state::{ConsoleFeature, Ctx};
-use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, Caller, Needs};
+use crate::api::api_request::{ApiRequest, get};
+use crate::api::{ApiError, Caller, Needs};
 use crate::cluster::blocking;
 use crate::cluster_state::ClusterSnapshot;
 use crate::features::zones::TextSearch;

@@ -11,7 +11,7 @@ use flate2::Compression;
 use flate2::bufread::GzEncoder;
 
 use super::state::Ctx;
-use crate::admin::{ApiError, Caller};
+use crate::api::{ApiError, Caller};
 
 /// The Content Security Policy: only the console's own scripts and styles, and no framing.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; form-action 'none'; \

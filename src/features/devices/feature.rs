@@ -9,14 +9,15 @@ use super::neighbour_table::follow_neighbours;
 use super::sharing::{ListEnds, ShareEnds};
 use super::state::DevicesFeature;
 use super::{commands, handlers};
-use crate::admin::Needs::{PolicyEditor, QueryReader};
 use crate::admin::routes::{ApiRoute, on};
-use crate::blocking::{GroupMember, device_rules, policy_zone};
+use crate::api::Needs::{PolicyEditor, QueryReader};
+use crate::blocking::device_rules;
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Notice, Parts, Problem, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::{ListDevices, ShareDevices};
+use crate::policy::{GroupMember, policy_zone};
 use crate::ports::publish;
 use crate::transaction::{ChangeOptions, Effect, FollowUp};
 

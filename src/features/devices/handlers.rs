@@ -12,17 +12,18 @@ use serde::{Deserialize, Serialize};
 
 use super::known_devices::KnownDevices;
 use super::state::{Ctx, DevicesFeature};
-use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::admin::{ApiError, Caller, Needs, read};
 use crate::answer::FindsDevices;
-use crate::blocking::{BlockingChange, ClientGroup, GroupMember, NamedDevice};
+use crate::api::api_request::{ApiRequest, get, post_body};
+use crate::api::{ApiError, Caller, Needs, read};
+use crate::blocking::{BlockingChange, ClientGroup};
 use crate::cluster::Answers;
 use crate::cluster_state::ClusterSnapshot;
-use crate::devices::{ClientDevice, Sighting};
+use crate::devices::{ClientDevice, NamedDevice, Sighting};
 use crate::inquiry::ListDevices;
 use crate::local::Lease;
 use crate::net::{HardwareAddress, reverse_zones};
 use crate::netlink::gateways;
+use crate::policy::GroupMember;
 use crate::ports::DeviceLookup;
 use crate::querylog::{AskingClient, WantedClients};
 use crate::transaction::{Edited, EditedResponse, Requester, WarningCode, respond};
@@ -519,7 +520,7 @@ fn short(name: &str) -> &str {
 }
 
 fn group_name(zones: &ClusterSnapshot, client: IpAddr, device: Option<&ClientDevice>) -> Option<String> {
-    crate::blocking::group_of(&zones.state().clients().of(client, device).own.first()?.name)
+    crate::policy::group_of(&zones.state().clients().of(client, device).own.first()?.name)
 }
 
 #[cfg(test)]

@@ -9,13 +9,14 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::state::DevicesFeature;
-use crate::blocking::{GroupMember, device_rules, policy_zone};
+use crate::blocking::device_rules;
 use crate::cluster::CommandFailed;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster_state::ClusterSnapshot;
 use crate::net::HardwareAddress;
 use crate::node::Command;
 use crate::pace::pause_after;
+use crate::policy::{GroupMember, policy_zone};
 use crate::replica::{NoteKind, catalog_notes};
 use crate::zone::catalog_name;
 

@@ -9,8 +9,8 @@ use tokio::sync::{Mutex, watch};
 
 use super::holders::NamedAddresses;
 use super::known_devices::KnownDevices;
-use crate::blocking::GroupMember;
 use crate::cluster::{Cluster, Component, Parts};
+use crate::policy::GroupMember;
 use crate::serve::ClientAnswers;
 use crate::transaction::Transactions;
 

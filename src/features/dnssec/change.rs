@@ -9,7 +9,7 @@ use tokio::time::sleep;
 
 use super::handlers::{refused, unusable};
 use super::state::DnssecFeature;
-use crate::admin::{ApiError, Caller};
+use crate::api::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
 use crate::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
 use crate::node::{Command, CommandError, Part, Transaction, Wait, WaitFor};

@@ -13,8 +13,8 @@ use super::nesting::denied_zones;
 use super::report::SignedZone;
 use super::state::{DnssecFeature, now_s};
 use super::warnings::losses_by_signing;
-use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::admin::{ApiError, Caller, read};
+use crate::api::api_request::{ApiRequest, get, post_body};
+use crate::api::{ApiError, Caller, read};
 use crate::dnssec::{
     Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, public_key, wanted_keys,
 };

@@ -2,11 +2,11 @@
 
 use super::handlers::{SignZone, unusable};
 use super::state::{DnssecFeature, now_s};
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::dnssec::{
-    KeyFileError, KeyStage, KeyUse, LeavingReason, PlannedKey, ZoneKey, is_revoked, key_tag, public_key, read_key,
+    KeyFileError, KeyStage, KeyUse, LeavingReason, PlannedKey, ZoneKey, is_revoked, public_key, read_key,
 };
-use crate::zone::{Name, RecordType, Zone};
+use crate::zone::{Name, RecordType, Zone, key_tag};
 
 /// The keys imported from files.
 #[derive(PartialEq, Eq, Debug)]

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use super::handlers::refused;
 use super::state::{DnssecFeature, now_s};
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::clock::Now;
 use crate::cluster::jobs::Job;
 use crate::cluster_state::{ClusterSnapshot, ZoneKind};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::change::SPREAD_TIME;
 use super::state::{DnssecFeature, now_s};
-use crate::admin::{ApiError, Caller};
+use crate::api::{ApiError, Caller};
 use crate::dnssec::{SigningKeys, SigningPlan};
 use crate::replica::{EditSource, TAKEN_OVER, deleted_zones, signing_plans};
 use crate::tables::RowChange;

@@ -10,9 +10,9 @@ use super::signed_zones;
 use super::state::{DnssecFeature, now_s};
 use super::step::SigningStep;
 use crate::cluster::{Notice, Problem};
-use crate::dnssec::{ChangeTimer, KeyUse, ParentRecords, SigningPlan, Situation, key_tag, next_step};
+use crate::dnssec::{ChangeTimer, KeyUse, ParentRecords, SigningPlan, Situation, next_step};
 use crate::host::wall_ms;
-use crate::zone::Name;
+use crate::zone::{Name, key_tag};
 
 /// If signatures expire in less time than this, their renewal has failed for a day.
 const EARLY_S: u64 = 6 * 86_400;

@@ -27,7 +27,7 @@ const PAUSE: u32 = 3;
 /// The signed zones whose keys this node cannot decrypt, such as after a backup was restored into another cluster.
 pub(super) fn closed(zones: &ClusterSnapshot, signing: &Signer) -> Vec<Name> {
     let tables = zones.state().tables();
-    if !tables.with_trouble(Trouble::Locked).any(|id| id.schema().is::<SigningKeys>()) {
+    if !tables.with_trouble(Trouble::Locked).any(|id| id.is::<SigningKeys>()) {
         return Vec::new();
     }
     // A restored zone has no plan of its own until its signatures are renewed. Only the encrypted rows show that it is signed.

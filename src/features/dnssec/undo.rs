@@ -2,7 +2,7 @@
 
 use super::change::KEPT;
 use super::state::{DnssecFeature, now_s};
-use crate::admin::{ApiError, Caller, not_undone};
+use crate::api::{ApiError, Caller, not_undone};
 use crate::dnssec::{SigningPlan, end};
 use crate::replica::HistoryEntry;
 use crate::zone::{Name, RecordType, ZoneDelta};

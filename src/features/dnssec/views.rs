@@ -2,7 +2,7 @@
 
 use super::handlers::{refused, unusable};
 use super::state::DnssecFeature;
-use crate::admin::{ApiError, Remedy, parse_origin};
+use crate::api::{ApiError, Remedy, parse_origin};
 use crate::view::overlay_obstacle;
 use crate::zone::Name;
 

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use crate::blocking::{POLICY_ZONE, policy_zone};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::migration::seal_lists;
 use crate::node::{Command, Edit};
+use crate::policy::{POLICY_ZONE, policy_zone};
 use crate::replica::EditSource;
 use crate::tables::Trouble;
 use crate::transaction::{UrlSealer, readable, readable_setting};

@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::state::{Ctx, EncryptionFeature};
-use crate::admin::api_request::{ApiRequest, post, post_body};
-use crate::admin::{ApiError, Caller, read};
+use crate::api::api_request::{ApiRequest, post, post_body};
+use crate::api::{ApiError, Caller, read};
 use crate::cluster::{ClusterKeysError, others};
 use crate::encryption::{KeyChange, KeyStep, KeyText};
 use crate::features::settings::{SERVICE, addresses};

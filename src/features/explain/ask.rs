@@ -9,8 +9,8 @@ use domain::base::Message;
 use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
-use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, Caller, parse_question};
+use crate::api::api_request::{ApiRequest, get};
+use crate::api::{ApiError, Caller, parse_question};
 use crate::cluster::MemberReply;
 use crate::inquiry::{ClientQuery, LocalQuery};
 use crate::master::record_to_text;

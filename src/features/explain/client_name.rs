@@ -6,8 +6,8 @@ use axum::http::StatusCode;
 
 use super::ask::{AskQuery, read};
 use super::state::ExplainFeature;
-use crate::admin::{ApiError, Caller, Needs};
 use crate::answer::clients_named;
+use crate::api::{ApiError, Caller, Needs};
 use crate::cluster_state::ClusterSnapshot;
 use crate::zone::{Name, RecordType};
 

@@ -4,7 +4,7 @@ use serde::de::DeserializeOwned;
 
 use super::ask::{ASK, AskReport, MemberAnswer};
 use super::steps::{EXPLAIN, ExplainReport};
-use crate::admin::ApiRequest;
+use crate::api::ApiRequest;
 use crate::cli::{CommandFailure, Exit, OutputArgs, WIDTH, ask, wrap};
 use crate::features::blocking::client_of_group;
 use crate::features::checks::render_check;

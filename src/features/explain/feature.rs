@@ -2,8 +2,8 @@
 
 use super::state::ExplainFeature;
 use super::{ask, commands, steps};
-use crate::admin::Needs::Reader;
 use crate::admin::routes::{ApiRoute, on};
+use crate::api::Needs::Reader;
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::Responders;
 use crate::features::Feature;

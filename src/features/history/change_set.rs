@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::state::{Ctx, HistoryFeature};
 use crate::access::AccessRule;
-use crate::admin::api_request::{ApiRequest, post_body};
-use crate::admin::{ApiError, Caller, Needs, read};
-use crate::blocking::{BlockingChange, ListDraft, ListPurpose, POLICY_ZONE, RuleScope, Schedule};
+use crate::api::api_request::{ApiRequest, post_body};
+use crate::api::{ApiError, Caller, Needs, read};
+use crate::blocking::{BlockingChange, ListDraft, ListPurpose, RuleScope};
 use crate::cluster::{blocking, request_of};
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::features::blocking::{FilterRequest, GroupRequest, ListRequest, NamesRequest};
@@ -22,10 +22,12 @@ use crate::features::settings::ChangeSetting;
 use crate::features::views::ViewRequest;
 use crate::features::zones::{RecordVerb, RecordsRequest, parse_zone};
 use crate::node::{Declare, Part, Transaction, WaitFor};
+use crate::policy::{POLICY_ZONE, Schedule};
 use crate::replica::EditSource;
 use crate::settings::ClusterSetting;
-use crate::transaction::refuse_packed;
-use crate::transaction::{CHANGES_PATH, ChangedSet, CommitOptions, Diagnostic, WarningCode, authored, parse_wait};
+use crate::transaction::{
+    CHANGES_PATH, ChangedSet, CommitOptions, Diagnostic, WarningCode, authored, parse_wait, refuse_packed,
+};
 use crate::zone::{Name, ViewName};
 
 /// The maximum number of changes in a set.

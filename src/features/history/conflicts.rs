@@ -8,15 +8,15 @@ use serde::Deserialize;
 
 use super::reports::{ConflictsReport, Dropped, IncarnationReport, ShadowedReport, ZoneConflictsReport};
 use super::state::{Ctx, HistoryFeature};
-use crate::admin::api_request::{ApiRequest, get, post};
-use crate::admin::{ApiError, Caller, Needs, parse_origin};
-use crate::blocking::policy_zone;
+use crate::api::api_request::{ApiRequest, get, post};
+use crate::api::{ApiError, Caller, Needs, parse_origin};
 use crate::cluster::{EditIndex, contested_report, edits_of, standing, zone_argument};
 use crate::cluster_state::ZoneOperation;
 use crate::features::blocking::broken_warning;
 use crate::features::settings::ConfigurationConflict;
 use crate::master::rdata_to_text;
 use crate::node::{Command, Incarnation, Node, ZoneConflicts};
+use crate::policy::policy_zone;
 use crate::replica::{EditOrigin, EditSource, ShadowRule, Shadowed, Standing, ZoneNote, has_notes, zone_notes};
 use crate::text::shell_word;
 use crate::zone::Name;

@@ -8,14 +8,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::state::HistoryFeature;
-use crate::admin::{ApiError, Caller};
+use crate::api::{ApiError, Caller};
 use crate::cluster::jobs::Job;
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::features::settings::ConfigurationConflict;
 use crate::master::{rdata_to_text, record_to_text};
 use crate::node::Command;
-use crate::replica::{Cause, EditOrigin, HistoryEntry, VersionVector};
-use crate::tables::{DeletedZone, Deletion, Kind, MissedChange};
+use crate::replica::{Cause, EditOrigin, HistoryEntry, MissedChange, VersionVector};
+use crate::system_tables::{DeletedZone, Deletion};
+use crate::tables::Kind;
 use crate::text::{plural, shell_word};
 use crate::zone::{Name, Record, RecordType, ZoneDelta};
 

@@ -2,12 +2,15 @@
 
 use super::log::log_entry;
 use super::state::HistoryFeature;
-use crate::admin::ApiError;
-use crate::blocking::{changed_rules, policy_zone};
+use crate::api::ApiError;
+use crate::blocking::changed_rules;
 use crate::cluster::LogEntry;
 use crate::cluster_state::ZoneKind;
+use crate::policy::policy_zone;
+use crate::registry::TABLES;
+use crate::replica::CatalogRows;
 use crate::replica::{HistoryEntry, is_note};
-use crate::tables::{Tables, is_policy_cell};
+use crate::tables::Tables;
 use crate::zone::{Record, ZoneDelta, catalog_name};
 
 /// The most records of an entry that are decoded into rows and rules. An open console does that each second.
@@ -18,7 +21,7 @@ fn small_delta(entry: &HistoryEntry) -> Option<&ZoneDelta> {
 }
 
 fn is_policy_record(record: &Record) -> bool {
-    is_policy_cell(record.owner.as_wire())
+    TABLES.is_policy_cell(record.owner.as_wire())
 }
 
 impl HistoryFeature {

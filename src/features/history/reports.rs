@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::admin::api_request::{ApiRequest, get};
+use crate::api::api_request::{ApiRequest, get};
 use crate::cluster::{BlamedRecord, ContestedReport, LogEntry};
 use crate::features::settings::ConfigurationConflict;
 use crate::zone::Name;

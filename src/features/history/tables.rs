@@ -5,9 +5,10 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 
 use super::state::Ctx;
-use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, Caller};
+use crate::api::api_request::{ApiRequest, get};
+use crate::api::{ApiError, Caller};
 use crate::cluster::blocking;
+use crate::registry::TABLES;
 use crate::tables::{ListedRow, Schema};
 
 pub(crate) const TABLE_ROWS: ApiRequest<(), Vec<ListedRow>> =
@@ -18,8 +19,8 @@ pub(crate) async fn rows(
     caller: Caller,
     Path(name): Path<String>,
 ) -> Result<Json<Vec<ListedRow>>, ApiError> {
-    let Some(schema) = Schema::listed().find(|schema| schema.table == name) else {
-        let known = Vec::from_iter(Schema::listed().map(|schema| schema.table)).join(", ");
+    let Some(schema) = TABLES.listed().find(|schema| schema.table == name) else {
+        let known = Vec::from_iter(TABLES.listed().map(|schema| schema.table)).join(", ");
         return Err(ApiError::new(StatusCode::NOT_FOUND, format!("there is no table {name:?}; use one of {known}")));
     };
     if !caller.has(schema.read_by) {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::state::HistoryFeature;
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::replica::{ChangeKey, ChangeKind, HistoryEntry, change_key};
 
 /// With more undos than this, the index starts again. That drops those which the history no longer has.

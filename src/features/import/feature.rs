@@ -5,11 +5,12 @@ use std::sync::{Arc, OnceLock};
 
 use axum::extract::State;
 
-use super::resolvers::upload;
-use super::{bind, publish, resolvers};
-use crate::admin::Needs::Admin;
+use super::resolvers::{self, upload};
+use super::{bind, publish};
 use crate::admin::routes::{ApiRoute, on};
-use crate::admin::{ApiError, ConsoleFile, console_file};
+use crate::admin::{ConsoleFile, console_file};
+use crate::api::ApiError;
+use crate::api::Needs::Admin;
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::client::ControlClient;
 use crate::cluster::{Component, Parts, Tasks};

@@ -3,8 +3,8 @@
 use super::commands;
 use super::handlers::{self, JOBS, ListJobs};
 use super::state::JobsFeature;
-use crate::admin::Needs::Admin;
 use crate::admin::routes::{ApiRoute, on};
+use crate::api::Needs::Admin;
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::Responders;
 use crate::features::Feature;

@@ -7,7 +7,7 @@ use axum::extract::State;
 use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
-use crate::admin::api_request::{ApiRequest, get};
+use crate::api::api_request::{ApiRequest, get};
 use crate::cluster::Answers;
 use crate::cluster::jobs::JobStatus;
 use crate::inquiry::NamedRequest;

@@ -9,24 +9,21 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::state::{Ctx, LocalFeature};
-use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, Caller, ErrorCode, Needs};
-use crate::blocking::imported_zone;
+use crate::api::api_request::{ApiRequest, get};
+use crate::api::{ApiError, Caller, ErrorCode, Needs};
 use crate::cluster::{Notice, Problem, blocking};
-use crate::cluster_state::EntryChange;
+use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::features::zones::{RecordVerb, RecordsRequest, shared_ttl};
 use crate::local::{
     DeviceName, LocalDomain, LocalEdit, LocalMatch, LocalRecord, LocalSettings, LocalSource, MAX_ADDED_RECORDS,
 };
+use crate::master::rdata_to_text;
 use crate::migration::has_imported_names;
 use crate::node::Part;
-use crate::tables::Tables;
-use crate::transaction::Effect;
-
-use crate::cluster_state::ClusterSnapshot;
-use crate::master::rdata_to_text;
 use crate::observation::OwnName;
-use crate::tables::Kind;
+use crate::policy::imported_zone;
+use crate::tables::{Kind, Tables};
+use crate::transaction::Effect;
 use crate::zone::{Change, Name, Record, RecordType, ViewName, ZoneSet};
 
 /// The most warnings of one kind.

@@ -6,8 +6,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::state::LocalFeature;
-use crate::admin::ApiError;
 use crate::answer::device_name_obstacle;
+use crate::api::ApiError;
 use crate::cluster::blocking;
 use crate::cluster::jobs::Job;
 use crate::cluster_state::{ClusterSnapshot, EntryChange};

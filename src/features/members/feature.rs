@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::state::MembersFeature;
 use super::{commands, handlers};
-use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
+use crate::api::Needs::{Admin, Reader};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, ReportDiskFault, Responders, Tasks, publish_reports, watch_members};
 use crate::config::Config;

@@ -6,8 +6,8 @@ use axum::http::StatusCode;
 use serde::Deserialize;
 
 use super::state::Ctx;
-use crate::admin::api_request::{ApiRequest, get, post};
-use crate::admin::{ApiError, Caller};
+use crate::api::api_request::{ApiRequest, get, post};
+use crate::api::{ApiError, Caller};
 use crate::membership::MemberEvent;
 use crate::node::{Command, MemberStatus, Node};
 

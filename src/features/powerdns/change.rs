@@ -13,7 +13,7 @@ use super::content::read_content;
 use super::deadline::Deadline;
 use super::forms::{PowerRecord, PowerRrset, refusal};
 use super::state::Ctx;
-use crate::admin::{ApiError, Caller, read};
+use crate::api::{ApiError, Caller, read};
 use crate::master::{EditLines, Verb, rdata_to_text};
 use crate::node::Part;
 use crate::replica::{EditTerms, ZoneNote};

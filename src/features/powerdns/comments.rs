@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::content::{content_text, read_content};
 use super::forms::{PowerComment, PowerRecord, refusal};
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::host::unix_time;
 use crate::replica::{ZoneNote, rrset_notes};
 use crate::zone::{Name, Rdata, RecordType, ZoneSet};

@@ -7,7 +7,7 @@ use tokio::sync::MutexGuard;
 use tokio::time::{Instant, timeout_at};
 
 use super::state::PowerDnsFeature;
-use crate::admin::{ApiError, Caller};
+use crate::api::{ApiError, Caller};
 use crate::cluster::source_of;
 use crate::node::{Part, Transaction, Wait, WaitFor};
 use crate::transaction::CommitOptions;

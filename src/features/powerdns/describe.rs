@@ -20,10 +20,12 @@ use super::forms::{PowerRecord, PowerRrset, refusal};
 use super::rules::clients;
 use super::settings::{KeptSettings, primaries};
 use super::state::{Ctx, PowerDnsFeature};
-use crate::admin::{ApiError, Caller, JSON, streamed, unescaped};
+use crate::admin::unescaped;
+use crate::api::{ApiError, Caller, JSON, streamed};
 use crate::cluster_state::{ClusterSnapshot, TRANSFER_KEYS, ZoneOperation};
-use crate::migration::without_alias_addresses;
-use crate::secondary::{MirroredZone, all_mirrored_zones};
+use crate::member_zones::all_mirrored_zones;
+use crate::replica::migration::without_alias_addresses;
+use crate::secondary::MirroredZone;
 use crate::zone::{Block, Name, NameEntry, Rdata, Zone, ZoneSet};
 
 #[derive(Debug, Deserialize)]

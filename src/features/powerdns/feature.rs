@@ -3,9 +3,9 @@
 use super::rules::orphaned_rules;
 use super::state::PowerDnsFeature;
 use super::{change, describe, keys, metadata, search, server_info, tsig_keys, zones};
-use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, delete, get, patch, post, put};
-use crate::admin::{Caller, Needs};
+use crate::api::Caller;
+use crate::api::Needs::{self, Admin, Editor, Reader, RecordEditor};
 use crate::cluster::{ClusterFacts, Notice, Problem, Status};
 use crate::features::Feature;
 use crate::features::zones::records::MAX_BODY;

@@ -5,7 +5,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
-use crate::admin::ApiError;
+use crate::api::ApiError;
 
 /// An RRset as PowerDNS writes it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

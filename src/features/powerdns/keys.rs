@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::content::content_text;
 use super::forms::refusal;
 use super::state::Ctx;
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::dnssec::{PlannedKey, SigningPlan};
 use crate::features::dnssec::ds_text;
 use crate::zone::RecordType;

@@ -15,7 +15,7 @@ use super::forms::refusal;
 use super::rules::{RuleChanges, clients};
 use super::settings::KeptSettings;
 use super::state::{Ctx, PowerDnsFeature};
-use crate::admin::{ApiError, Caller, Needs, read};
+use crate::api::{ApiError, Caller, Needs, read};
 use crate::cluster_state::{RULE_KINDS, UPDATE_KEYS, UPDATE_NETWORKS, granted_rules};
 use crate::replica::zone_notes;
 use crate::zone::Name;

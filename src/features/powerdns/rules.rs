@@ -10,12 +10,13 @@ use super::forms::refusal;
 use super::settings::KeptSettings;
 use super::state::PowerDnsFeature;
 use crate::access::{AccessRule, Rule};
-use crate::admin::{ApiError, Caller, Needs};
+use crate::api::{ApiError, Caller, Needs};
 use crate::cluster_state::{ClusterSnapshot, EntryChange, RuleKind, UPDATE_KEYS, UPDATE_NETWORKS, granted_rules};
 use crate::net::network;
 use crate::node::Part;
 use crate::replica::{has_notes, zone_notes};
-use crate::tables::{DeletedZone, RowChange};
+use crate::system_tables::DeletedZone;
+use crate::tables::RowChange;
 use crate::zone::Name;
 
 /// The rules that a request adds and removes.

@@ -10,7 +10,7 @@ use super::comments::Comments;
 use super::content::content_text;
 use super::describe::id_of;
 use super::state::Ctx;
-use crate::admin::Caller;
+use crate::api::Caller;
 use crate::cluster_state::ZoneOperation;
 use crate::zone::RecordType;
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::comments::MAX_ACCOUNT;
 use super::forms::{or_default, refusal};
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::cluster_state::RULE_KINDS;
 use crate::replica::{ZoneNote, zone_notes};
 use crate::secondary::MirroredZone;

@@ -12,7 +12,7 @@ use super::describe::{id_of, name_of};
 use super::forms::{or_default, refusal};
 use super::state::{Ctx, PowerDnsFeature};
 use crate::access::TsigKey;
-use crate::admin::{ApiError, Caller, read};
+use crate::api::{ApiError, Caller, read};
 use crate::cluster_state::EntryChange;
 use crate::host::random;
 use crate::tables::RowChange;

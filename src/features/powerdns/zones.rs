@@ -20,7 +20,7 @@ use super::forms::{PowerRrset, or_default, refusal};
 use super::rules::clients;
 use super::settings::{KeptSettings, PowerSettings};
 use super::state::Ctx;
-use crate::admin::{ApiError, Caller, read};
+use crate::api::{ApiError, Caller, read};
 use crate::cluster_state::TRANSFER_KEYS;
 use crate::features::zones::handlers;
 use crate::master::{Diagnostic, ZoneFile};

@@ -8,12 +8,12 @@ use axum::extract::State;
 use serde::{Deserialize, Serialize};
 
 use super::state::{Ctx, QueryLogFeature};
-use crate::admin::ApiError;
-use crate::admin::api_request::{ApiRequest, get};
-use crate::blocking::list_of;
+use crate::api::ApiError;
+use crate::api::api_request::{ApiRequest, get};
 use crate::cluster::blocking;
 use crate::host::wall_ms;
 use crate::inquiry::NamedRequest;
+use crate::policy::list_of;
 use crate::querylog::PolicyHits;
 
 const DAY_MS: u64 = 86_400_000;

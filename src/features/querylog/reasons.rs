@@ -3,8 +3,8 @@
 use domain::base::iana::Rcode;
 use serde::{Deserialize, Serialize};
 
-use crate::blocking::{Hours, Schedule, group_of, list_of};
 use crate::cluster_state::ZoneKind;
+use crate::policy::{Hours, Schedule, group_of, list_of};
 use crate::querylog::{AnswerSource, KeptQuery, LoggedRule, Modification, PolicyMatch};
 use crate::text::shell_word;
 use crate::zone::{Name, ViewName};

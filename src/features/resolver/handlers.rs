@@ -9,8 +9,8 @@ use axum::http::StatusCode;
 
 use super::notices::RESOLUTION_FAILS;
 use super::state::{Ctx, ResolverFeature};
-use crate::admin::api_request::{ApiRequest, get, post};
-use crate::admin::{ApiError, parse_origin};
+use crate::api::api_request::{ApiRequest, get, post};
+use crate::api::{ApiError, parse_origin};
 use crate::cluster::Answers;
 use crate::inquiry::FlushCache;
 use crate::resolution::{CachedAnswer, FlushReport, ResolverReport};

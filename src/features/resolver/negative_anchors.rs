@@ -9,11 +9,11 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::state::{Ctx, ResolverFeature};
-use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::admin::{ApiError, Caller, read};
+use crate::api::api_request::{ApiRequest, get, post_body};
+use crate::api::{ApiError, Caller, read};
 use crate::cluster_state::EntryChange;
 use crate::host::wall_ms;
-use crate::membership::LEVEL;
+use crate::system_tables::LEVEL;
 use crate::tables::{Kind, RowChange};
 use crate::transaction::{ALL_MEMBERS, Confirmation};
 use crate::validation_policy::NegativeAnchor;

@@ -5,8 +5,8 @@ use axum::extract::State;
 use axum::http::StatusCode;
 
 use super::state::Ctx;
-use crate::admin::api_request::{ApiRequest, post};
-use crate::admin::{ApiError, Caller};
+use crate::api::api_request::{ApiRequest, post};
+use crate::api::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
 use crate::host::wall_ms;
 use crate::resolver::{ACCEPT_COMMAND, Dns64Upstream, MissingSignatures, Resolver, UnsignedUpstream};

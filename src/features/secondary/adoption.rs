@@ -7,13 +7,14 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::state::SecondaryFeature;
-use crate::admin::{ApiError, Caller};
+use crate::api::{ApiError, Caller};
 use crate::cluster::source_of;
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::features::alias::adopt_aliases;
+use crate::member_zones::dependent_members;
 use crate::node::{Command, Part, Transaction};
 use crate::replica::{EditOrigin, EditSource};
-use crate::secondary::{MirroredZone, dependent_members};
+use crate::secondary::MirroredZone;
 use crate::tables::RowId;
 use crate::transaction::irreversible;
 use crate::zone::{Change, Name, served_serial};

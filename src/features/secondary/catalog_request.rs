@@ -10,11 +10,12 @@ use tokio::time::timeout;
 
 use super::catalogs::has_version;
 use super::state::Ctx;
-use crate::admin::api_request::{ApiRequest, post_body};
-use crate::admin::{ApiError, Caller, parse_base_origin, read};
+use crate::api::api_request::{ApiRequest, post_body};
+use crate::api::{ApiError, Caller, parse_base_origin, read};
 use crate::cluster_state::{ClusterSnapshot, ZoneKind};
+use crate::member_zones::all_mirrored_zones;
 use crate::node::NodeStatus;
-use crate::secondary::{CatalogZone, all_mirrored_zones, member_owner};
+use crate::secondary::{CatalogZone, member_owner};
 use crate::tables::{Kind, RowChange};
 use crate::zone::{Name, RecordType, Rrset, Zone};
 

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::properties::{parts_of, removed_properties, undone_deletion};
 use crate::access::ClientAction;
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::cluster::Cluster;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster_state::{ClusterSnapshot, ZoneOperation};

@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::notices::long_silent;
 use super::state::{Ctx, SecondaryFeature};
-use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::admin::{ApiError, Caller, parse_base_origin, read};
+use crate::api::api_request::{ApiRequest, get, post_body};
+use crate::api::{ApiError, Caller, parse_base_origin, read};
 use crate::blocking::new_policy_zone;
 use crate::cluster::source_of;
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
@@ -19,8 +19,9 @@ use crate::features::alias::zone_remarks;
 use crate::host::unix_time;
 use crate::inquiry::FailingSecondaries;
 use crate::late_address::is_own;
+use crate::member_zones::all_mirrored_zones;
 use crate::node::{NodeStatus, Part, Transaction};
-use crate::secondary::{MirrorState, MirroredZone, MirroredZoneError, all_mirrored_zones};
+use crate::secondary::{MirrorState, MirroredZone, MirroredZoneError};
 use crate::zone::Name;
 
 /// The most failing zones in a node report.

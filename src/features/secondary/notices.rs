@@ -6,9 +6,8 @@ use std::time::Duration;
 use super::refresh::RefreshError;
 use crate::cluster::{Notice, Problem};
 use crate::cluster_state::ClusterSnapshot;
-use crate::secondary::{
-    MirrorState, SecondarySettings, abandoned_zones, all_mirrored_zones, clashing_zones, contested_zones, is_reserved,
-};
+use crate::member_zones::{abandoned_zones, all_mirrored_zones, clashing_zones, contested_zones, is_reserved};
+use crate::secondary::{MirrorState, SecondarySettings};
 use crate::text::span;
 use crate::zone::{Name, Zone};
 

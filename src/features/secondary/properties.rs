@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::cluster::Cluster;
 use crate::cluster_state::ClusterSnapshot;
 use crate::replica::{Cause, ChangeKind, HistoryEntry, is_deleted};
 use crate::secondary::member_owner;
-use crate::tables::DeletedZone;
+use crate::system_tables::DeletedZone;
 use crate::zone::{Change, Name};
 
 /// How long before a deletion the removal that followed it can arrive. Zones replicate independently.

@@ -11,10 +11,11 @@ use super::primary::{Primary, Timeouts};
 use crate::access::CredentialKind;
 use crate::audit::AuditJournal;
 use crate::cluster::{Cluster, CommandFailed};
+use crate::member_zones::{CatalogUpdate, catalog_defect, clashing_zones, is_still_followed, member_nodes};
 use crate::metrics::Metrics;
 use crate::node::{Command, Part, Transaction};
 use crate::replica::{EditOrigin, EditSource, NoteKind, WholeSource};
-use crate::secondary::{CatalogUpdate, MirroredZone, catalog_defect, clashing_zones, is_still_followed, member_nodes};
+use crate::secondary::MirroredZone;
 use crate::zone::{Name, Zone};
 
 /// Transfers zones from their primaries to this node.

@@ -30,11 +30,12 @@ use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
 use crate::host::unix_time;
 use crate::jobs::{Backoff, Limits};
+use crate::member_zones::{abandoned_zones, all_mirrored_zones, reassigned_members};
 use crate::metrics::Metrics;
 use crate::node::Command;
 use crate::rendezvous::choose_member;
 use crate::replica::{EditSource, NoteKind};
-use crate::secondary::{MirrorState, MirroredZone, abandoned_zones, all_mirrored_zones, reassigned_members};
+use crate::secondary::{MirrorState, MirroredZone};
 use crate::serve::Notification;
 use crate::zone::Name;
 

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use axum::http::StatusCode;
 
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::cluster_state::ClusterSnapshot;
+use crate::member_zones::{catalog_lookup, dependent_members};
 use crate::node::Part;
-use crate::secondary::{catalog_lookup, dependent_members};
 use crate::transaction::{Diagnostic, Effect, WarningCode};
 use crate::zone::Name;
 

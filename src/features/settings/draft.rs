@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 
 use super::change::ChangeSetting;
 use super::state::SettingsFeature;
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::settings::{NodeSetting, ValueSource, elements, list};
 use crate::tables::OrderedSet;
 

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use super::state::{Ctx, SettingsFeature};
 use super::without_effect::CHECKED_KEYS;
-use crate::admin::Caller;
-use crate::admin::api_request::{ApiRequest, get};
+use crate::api::Caller;
+use crate::api::api_request::{ApiRequest, get};
 use crate::cluster::{Answers, ClusterFacts};
 use crate::encryption::without_secrets;
 use crate::inquiry::UsedSettings;

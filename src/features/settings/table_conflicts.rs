@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::state::SettingsFeature;
-use crate::admin::{Caller, Needs};
-use crate::blocking::Subscription;
+use crate::api::{Caller, Needs};
 use crate::dnssec::SigningKeys;
 use crate::encryption::without_secrets;
 use crate::local::LocalStatement;
+use crate::policy::Subscription;
 use crate::secondary::MirroredZone;
 use crate::settings::{RivalSettings, Setting, SettingChange, SettingHead, SettingLog};
 use crate::tables::{Kind, Role, RowId, Tables, Trouble};
@@ -36,10 +36,11 @@ impl SettingsFeature {
     /// All conflicts in the tables.
     pub(crate) fn configuration_conflicts(&self, caller: &Caller) -> Vec<ConfigurationConflict> {
         let decisions = self.cluster.decisions();
+        let tables = decisions.tables();
         let of_row = |(trouble, id): (Trouble, &RowId)| ConfigurationConflict {
-            kind: id.schema().noun.to_owned(),
-            name: caller.has(id.schema().read_by).then(|| id.key.clone()),
-            why: conflict_of(trouble, id, decisions.tables()),
+            kind: tables.schema(id).noun.to_owned(),
+            name: caller.has(tables.schema(id).read_by).then(|| id.key.clone()),
+            why: conflict_of(trouble, id, tables),
         };
         let of_setting = |(key, why): (String, String)| {
             let hidden = || "changed concurrently; a token with the scope `read` shows the values".to_owned();
@@ -100,20 +101,20 @@ impl SettingsFeature {
 
 fn conflict_of(trouble: Trouble, id: &RowId, tables: &Tables) -> String {
     let text = match trouble {
-        Trouble::Invalid if id.schema().is::<MirroredZone>() => {
+        Trouble::Invalid if id.is::<MirroredZone>() => {
             "concurrent changes have removed all its primaries; `grapevine zone mirror ORIGIN PRIMARY` sets them again"
         }
-        Trouble::Invalid if id.schema().is::<Subscription>() => {
+        Trouble::Invalid if id.is::<Subscription>() => {
             "concurrent changes have removed all its groups, so it does not apply; `grapevine blocklist add` sets them again, and `blocklist remove` removes it"
         }
         Trouble::Invalid => "concurrent changes have merged into an invalid value, which does not apply; set it again",
-        _ if id.schema().is::<User>() => {
+        _ if id.is::<User>() => {
             "changed concurrently, so the lower scope applies, or several passwords work; `grapevine user set scope` or `user set password` sets it again"
         }
-        _ if id.schema().is::<LocalStatement>() => {
+        _ if id.is::<LocalStatement>() => {
             "set concurrently, so it has the records of both; `grapevine local set` or `local remove` resolves it"
         }
-        _ if id.schema().role == Role::Credential => "added twice at the same time; remove it, and add it again",
+        _ if tables.schema(id).role == Role::Credential => "added twice at the same time; remove it, and add it again",
         _ => {
             let fields = Vec::from_iter(tables.conflicting_fields(id)).join(" and ");
             return format!(
@@ -128,7 +129,7 @@ fn conflict_of(trouble: Trouble, id: &RowId, tables: &Tables) -> String {
 fn counted(tables: &Tables, troubles: &[Trouble]) -> impl Iterator<Item = (&'static str, usize)> + use<> {
     let mut counts = BTreeMap::new();
     for id in troubles.iter().flat_map(|trouble| tables.with_trouble(*trouble)) {
-        *counts.entry(id.schema().noun).or_default() += 1;
+        *counts.entry(tables.schema(id).noun).or_default() += 1;
     }
     counts.into_iter()
 }
@@ -137,8 +138,8 @@ fn counted(tables: &Tables, troubles: &[Trouble]) -> impl Iterator<Item = (&'sta
 fn locked(tables: &Tables) -> Vec<String> {
     let mut counts = BTreeMap::<&str, usize>::new();
     for id in tables.with_trouble(Trouble::Locked) {
-        if !id.schema().is::<SigningKeys>() && !id.schema().is::<SettingChange>() {
-            *counts.entry(id.schema().noun).or_default() += tables.locked_rows(id);
+        if !id.is::<SigningKeys>() && !id.is::<SettingChange>() {
+            *counts.entry(tables.schema(id).noun).or_default() += tables.locked_rows(id);
         }
     }
     let report = |(noun, count)| {

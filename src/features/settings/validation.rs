@@ -6,10 +6,10 @@ use axum::http::StatusCode;
 use tokio::time::timeout;
 
 use super::state::SettingsFeature;
-use crate::admin::ApiError;
+use crate::api::ApiError;
 use crate::features::resolver::{dns64_remarks, stripping_warnings, unvalidated_remarks};
-use crate::membership::LEVEL;
 use crate::settings::ClusterSetting;
+use crate::system_tables::LEVEL;
 
 const VALIDATE: &str = "resolver.validate";
 /// The settings that decide which upstreams are validated.

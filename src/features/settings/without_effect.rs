@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::hidden_routes::hidden_routes;
 use super::state::SettingsFeature;
-use crate::blocking::GroupMember;
 use crate::cluster_state::ClusterSnapshot;
 use crate::features::local::signed_device_domain;
 use crate::net::{network, unmapped};
+use crate::policy::GroupMember;
 use crate::resolver::{ResolverSettings, silent_upstreams};
 use crate::secondary::SecondaryAddress;
 use crate::settings::{ClusterSetting, strings};

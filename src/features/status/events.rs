@@ -17,16 +17,16 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::overview::is_own_zone;
 use super::state::{CachedStatusJson, Ctx, StatusFeature};
-use crate::admin::{ApiError, Caller};
-use crate::blocking::{group_of, list_of};
+use crate::api::{ApiError, Caller};
 use crate::cluster::{Overview, Refresh, shown_held};
 use crate::features::blocking::PauseReport;
 use crate::features::history::{UndoneChanges, ZoneChange};
 use crate::host::wall_ms;
 use crate::membership::MemberEvent;
 use crate::node::{MemberStatus, Node, ZoneStatus};
+use crate::policy::{group_of, list_of};
 use crate::replica::{ChangeKind, HistoryEntry};
-use crate::working_copy::HeldOn;
+use crate::report::HeldOn;
 
 /// The minimum interval between two snapshots.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -195,7 +195,7 @@ impl StatusFeature {
     /// Changes as a client may see them.
     fn shown_changes(&self, caller: &Caller, changes: Vec<ZoneChange>) -> Vec<ZoneChange> {
         let zones = self.cluster.zones.load();
-        let shown = |it: ZoneChange| ZoneChange { entry: caller.shown(&zones, &it.origin, it.entry), ..it };
+        let shown = |it: ZoneChange| ZoneChange { entry: it.entry.shown_to(&caller, &zones, &it.origin), ..it };
         changes.into_iter().filter(|change| caller.may_list(&zones, &change.origin)).map(shown).collect()
     }
 

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use super::state::StatusFeature;
 use super::{commands, events, handlers};
-use crate::admin::Needs::{Monitor, Nobody, Reader};
 use crate::admin::routes::{ApiRoute, get, on};
 use crate::admin::{ConsoleFile, console_file};
+use crate::api::Needs::{Monitor, Nobody, Reader};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::STATUS;
 use crate::features::Feature;

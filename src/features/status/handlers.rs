@@ -11,11 +11,11 @@ use serde::{Deserialize, Serialize};
 use super::exposition::{self, Names};
 use super::overview::{is_own_zone, summary_without_zones};
 use super::state::{Ctx, StatusFeature};
-use crate::admin::Caller;
-use crate::admin::api_request::{ApiRequest, get};
+use crate::api::Caller;
+use crate::api::api_request::{ApiRequest, get};
 use crate::cluster::{Gauge, Overview, Refresh, Status, others, shown_held};
 use crate::readiness::ReadinessState;
-use crate::working_copy::{HeldFile, HeldOn};
+use crate::report::{HeldFile, HeldOn};
 use crate::zone::Name;
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]

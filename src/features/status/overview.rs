@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::state::StatusFeature;
-use crate::admin::Caller;
+use crate::api::Caller;
 use crate::blocking::pause_text;
 use crate::cluster::{
     Audience, ClusterFacts, HealthReport, Lag, LagReport, Notice, Overview, Problem, Status, differing, others,
@@ -341,7 +341,7 @@ mod tests {
             problems: Vec::new(),
             warnings: Vec::new(),
             disk_fault: None,
-            level: crate::membership::LEVEL,
+            level: crate::system_tables::LEVEL,
             health_score: 0,
             at_ms: 65_000,
             members: states.iter().enumerate().map(member).collect(),
@@ -366,7 +366,7 @@ mod tests {
         assert_eq!(say(&[Alive, Alive, Down], 2, &all, None), "2 of 3 nodes serve the same 2 zones; ns3 is down");
         let mut with_lists = node_status(&[Alive], 3);
         with_lists.zones[0].origin = "ads.list.".parse().expect("a name");
-        with_lists.zones[1].origin = crate::blocking::policy_zone();
+        with_lists.zones[1].origin = crate::policy::policy_zone();
         assert_eq!(summary(&ClusterSnapshot::default(), &with_lists, &health(&["ns1"]), None), "1 node serves 1 zone");
         let some = health(&["ns1"]);
         let silent = "1 of 3 nodes serve the same 2 zones; ns2 and 1 more are down or do not answer";

@@ -8,7 +8,7 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::admin::Caller;
+use crate::api::Caller;
 use crate::cluster::{Cluster, Component, Parts, Process, Reports};
 use crate::features::dnssec::DnssecFeature;
 use crate::features::history::HistoryFeature;

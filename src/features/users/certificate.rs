@@ -7,8 +7,8 @@ use axum::extract::State;
 use axum::http::StatusCode;
 
 use super::state::{Ctx, UsersFeature};
-use crate::admin::ApiError;
-use crate::admin::api_request::{ApiRequest, get};
+use crate::api::ApiError;
+use crate::api::api_request::{ApiRequest, get};
 use crate::features::settings::{SERVICE, addresses};
 use crate::inquiry::ConsoleHostNames;
 use crate::netlink;

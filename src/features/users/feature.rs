@@ -2,9 +2,9 @@
 
 use super::state::UsersFeature;
 use super::{certificate, commands, handlers, session, token};
-use crate::admin::Needs::{Admin, Nobody};
 use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ConsoleFile, console_file};
+use crate::api::Needs::{Admin, Nobody};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::Responders;
 use crate::features::Feature;

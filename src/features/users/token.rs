@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
 use crate::access::CredentialKind;
-use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::admin::{ApiError, Caller, read};
+use crate::api::api_request::{ApiRequest, get, post_body};
+use crate::api::{ApiError, Caller, read};
 use crate::features::access::{LastUse, MadeBy, SilentMember};
 use crate::host::random;
 use crate::tables::{Row, RowChange};

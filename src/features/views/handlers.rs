@@ -10,8 +10,8 @@ use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
 use super::state::ViewsFeature;
-use crate::admin::ApiError;
-use crate::admin::api_request::{ApiRequest, get};
+use crate::api::ApiError;
+use crate::api::api_request::{ApiRequest, get};
 use crate::cluster::blocking;
 use crate::cluster_state::EntryChange;
 use crate::features::local::local_names;

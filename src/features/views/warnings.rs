@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::state::ViewsFeature;
-use crate::admin::Remedy;
+use crate::api::Remedy;
 use crate::cluster::{Notice, Problem};
 use crate::cluster_state::ClusterSnapshot;
 use crate::features::local::local_names;

@@ -7,8 +7,8 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
-use crate::admin::api_request::{ApiRequest, post_body};
-use crate::admin::{ApiError, Caller, parse_origin, read};
+use crate::api::api_request::{ApiRequest, post_body};
+use crate::api::{ApiError, Caller, parse_origin, read};
 use crate::features::secondary::Adopted;
 
 /// The options for adopting a zone.

@@ -8,13 +8,13 @@ use axum::http::StatusCode;
 use serde::Deserialize;
 
 use super::state::{Ctx, ZonesFeature};
-use crate::admin::api_request::{ApiRequest, post};
-use crate::admin::{ApiCall, ApiError, Caller, NEEDS_CONFIRMATION, parse_origin};
+use crate::api::api_request::{ApiRequest, post};
+use crate::api::{ApiCall, ApiError, Caller, NEEDS_CONFIRMATION, parse_origin};
 use crate::cluster::{Answers, DecisionReport, others};
 use crate::inquiry::{ApproveFile, DecisionOutcome, ListHeldFiles, RejectFile};
 use crate::node::{NodeStatus, REQUEST_TIMEOUT};
+use crate::report::Decision;
 use crate::transaction::ALL_MEMBERS;
-use crate::working_copy::Decision;
 use crate::zone::{Name, catalog_name};
 
 /// The query of a decision.

@@ -11,8 +11,8 @@ use tokio::sync::oneshot;
 
 use super::records::syntax_errors;
 use super::state::{Ctx, ZonesFeature};
-use crate::admin::api_request::{ApiRequest, post_body};
-use crate::admin::{ApiError, Caller, parse_origin, read};
+use crate::api::api_request::{ApiRequest, post_body};
+use crate::api::{ApiError, Caller, parse_origin, read};
 use crate::cluster::blocking;
 use crate::master::{ZoneFile, record_to_text, signature_warnings};
 use crate::node::{Declare, Part, Transaction, WaitFor};

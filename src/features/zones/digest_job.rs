@@ -10,9 +10,9 @@ use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
 use crate::host::spawn_blocking;
-use crate::membership::{DIGEST_LEVEL, MemberState};
+use crate::membership::MemberState;
 use crate::observation::{Observation, has_wrong_digest, replace_observations};
-use crate::tables::ClusterLevel;
+use crate::system_tables::{ClusterLevel, DIGEST_LEVEL};
 use crate::zone::{Name, RecordType, Zone};
 
 pub(super) struct DigestJob(pub(super) Cluster);

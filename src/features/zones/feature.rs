@@ -8,18 +8,17 @@ use super::state::ZonesFeature;
 use super::{
     adopt, commands, decide, declare, handlers, privacy, record_pages, records, template, text_edit, wait, warnings,
 };
-use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ConsoleFile, console_file};
+use crate::api::Needs::{Admin, Editor, Reader, RecordEditor};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, DELETE_ZONE, Notice, Parts, Responders, Status, Tasks, ZONES, served};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::{ApproveFile, ListHeldFiles, RejectFile, ServedZone, SettleFile};
 use crate::ports::FilesHandle;
-use crate::report::{NodeDetails, NodeReport};
+use crate::report::{Decision, HeldFile, NodeDetails, NodeReport};
 use crate::transaction::{ALL_MEMBERS, Diagnostic, Effect, FollowUp};
-use crate::working_copy::{Decision, HeldFile};
 use crate::zone::catalog_name;
 
 /// The maximum number of held files reported to another node. They are enough to show that something is wrong with a

@@ -7,15 +7,15 @@ use axum::Json;
 use axum::extract::{Path, State};
 
 use super::state::Ctx;
-use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, Caller, parse_origin};
-use crate::blocking::imported_zone;
+use crate::api::api_request::{ApiRequest, get};
+use crate::api::{ApiError, Caller, parse_origin};
 use crate::cluster::{Deleted, SoaReport, ZoneReport, shown_held, source_of};
 use crate::features::secondary::follow_command;
+use crate::member_zones::all_mirrored_zones;
 use crate::node::{Part, Transaction, ZoneStatus};
-use crate::secondary::all_mirrored_zones;
+use crate::policy::imported_zone;
+use crate::report::HeldOn;
 use crate::transaction::Edited;
-use crate::working_copy::HeldOn;
 use crate::zone::{NameEntry, RecordType};
 
 pub(crate) async fn zones(State(shared): Ctx, caller: Caller) -> Json<Vec<ZoneStatus>> {

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
 use crate::access::ZonePrivacy;
-use crate::admin::api_request::{ApiRequest, post_body};
-use crate::admin::{ApiError, Caller, parse_origin, read};
+use crate::api::api_request::{ApiRequest, post_body};
+use crate::api::{ApiError, Caller, parse_origin, read};
 use crate::cluster_state::{ClusterSnapshot, EntryChange, ZoneOperation};
 use crate::node::CommandError;
 use crate::observation::OwnName;

@@ -13,13 +13,13 @@ use tokio::time::timeout;
 
 use super::state::{Ctx, ZonesFeature};
 use super::text_search::TextSearch;
-use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, parse_origin};
+use crate::api::api_request::{ApiRequest, get};
+use crate::api::{ApiError, parse_origin};
 use crate::cluster::{EditIndex, blocking, edits_of};
 use crate::inquiry::By;
 use crate::master::rdata_to_text;
-use crate::migration::without_alias_addresses;
 use crate::replica::Standing;
+use crate::replica::migration::without_alias_addresses;
 use crate::zone::{Block, Name, NameEntry, Rdata, RecordKey, RecordType, Rrset, Zone, canonical_cmp};
 
 /// The number of records in a page.

@@ -8,8 +8,8 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::state::{Ctx, ZonesFeature};
-use crate::admin::api_request::{ApiRequest, post_body};
-use crate::admin::{ApiError, Caller, ErrorCode, parse_origin};
+use crate::api::api_request::{ApiRequest, post_body};
+use crate::api::{ApiError, Caller, ErrorCode, parse_origin};
 use crate::master::{Diagnostic, EditLines, Verb};
 use crate::node::{Part, Transaction, WaitFor};
 use crate::replica::{ClientRequest, EditSource, EditTerms, MAX_SOURCE_TEXT};

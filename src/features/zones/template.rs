@@ -9,8 +9,8 @@ use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
-use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, parse_origin};
+use crate::api::api_request::{ApiRequest, get};
+use crate::api::{ApiError, parse_origin};
 use crate::cluster::Process;
 use crate::net::{network, reverse_zones};
 use crate::node::NodeStatus;

@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::declare::parse_zone;
 use super::state::Ctx;
-use crate::admin::api_request::{ApiRequest, post_body};
-use crate::admin::{ApiError, Caller, parse_origin, read};
+use crate::api::api_request::{ApiRequest, post_body};
+use crate::api::{ApiError, Caller, parse_origin, read};
 use crate::cluster::{blocking, source_of};
 use crate::node::{CommandError, Part, Transaction, WaitFor};
 use crate::replica::EditTerms;

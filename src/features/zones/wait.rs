@@ -13,13 +13,13 @@ use serde::Deserialize;
 use tokio::time::{sleep, timeout};
 
 use super::state::{Ctx, ZonesFeature};
-use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiCall, ApiError, Caller, parse_origin};
+use crate::api::api_request::{ApiRequest, get};
+use crate::api::{ApiCall, ApiError, Caller, parse_origin};
 use crate::cluster::{WaitReport, shown_held};
 use crate::node::NodeStatus;
 use crate::ports::Stopped;
+use crate::report::HeldOn;
 use crate::transaction::parse_time_limit;
-use crate::working_copy::HeldOn;
 use crate::zone::{Name, serial_gt};
 
 /// The default timeout of a wait.

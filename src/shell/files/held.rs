@@ -9,7 +9,8 @@ use tokio::time::Instant;
 
 use crate::host::wall_ms;
 use crate::master::Diagnostic;
-use crate::working_copy::{HeldDiagnostic, HeldFile, Hold, HoldReason};
+use crate::report::{HeldDiagnostic, HeldFile};
+use crate::working_copy::{Hold, HoldReason};
 use crate::zone::Name;
 
 /// The files that are held.

@@ -6,7 +6,8 @@ use tokio::sync::watch;
 
 use super::work::FileWork;
 use crate::master::ZoneFile;
-use crate::working_copy::{Arrival, FileRemarks};
+use crate::report::FileRemarks;
+use crate::working_copy::Arrival;
 use crate::zone::Name;
 
 /// The most warnings that are kept about one file.

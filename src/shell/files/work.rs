@@ -16,16 +16,17 @@ use super::access::{Access, Includable, Location};
 use super::cache::Cache;
 use super::file_system::FileSystem;
 use super::link::{IncludedFiles, LinkTarget};
+use super::origin;
 use super::permissions::Permissions;
 use super::read::SourceFile;
 use super::tracked_file::{KnownText, TrackedFile};
 use super::work_budget::{TooLong, WorkBudget};
-use super::write_journal::Composed;
-use super::{origin, write_journal};
+use super::write_journal::{self, Composed};
 use crate::master::Marker;
 use crate::metrics::Metrics;
 use crate::node::Command;
-use crate::working_copy::{Arrival, Decision, DirectoryKind, FileEvent, WorkingCopy};
+use crate::report::Decision;
+use crate::working_copy::{Arrival, DirectoryKind, FileEvent, WorkingCopy};
 use crate::zone::{Name, Zone};
 
 /// The context that the files of a directory share.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::inquiry::DecisionOutcome;
-use crate::working_copy::{Decision, FileRemarks, HeldFile};
+use crate::report::{Decision, FileRemarks, HeldFile};
 use crate::zone::{Change, Name};
 
 /// How long an edit waits for its warning about a shared file, whose file system may not respond.

@@ -138,7 +138,7 @@ mod tests {
             problems: Vec::new(),
             warnings: Vec::new(),
             disk_fault: None,
-            level: crate::membership::LEVEL,
+            level: crate::system_tables::LEVEL,
             health_score: 0,
             at_ms,
             members,

@@ -4,8 +4,9 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::blocking::{GroupMember, Subject};
+use crate::blocking::Subject;
 use crate::devices::ClientDevice;
+use crate::policy::GroupMember;
 use crate::querylog::AskingClient;
 
 /// The usual network of a client. An IPv6 household has a /56 or more.

@@ -16,8 +16,9 @@ use super::next_hop::{own_interfaces, router_id};
 use super::path_link::PathReceivers;
 use super::peer::{Offers, Peer};
 use super::route_state::{RouteState, RouterLinks};
-use crate::bgp::{BgpSettings, SessionEnd};
+use crate::bgp::SessionEnd;
 use crate::ports::publish;
+use crate::service_address::BgpSettings;
 
 /// How often the thread polls its sockets, and how often it looks for settings while it has no neighbour.
 const TICK: Duration = Duration::from_millis(10);

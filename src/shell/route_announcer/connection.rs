@@ -8,8 +8,9 @@ use socket2::{Domain, Protocol, Socket, Type};
 
 use super::socket_options::{MAX_PASSWORD, send_with_highest_ttl, set_password, take_direct_packets_only};
 use super::target::Target;
-use crate::bgp::{Neighbour, SessionEvent};
+use crate::bgp::SessionEvent;
 use crate::named_file::read_soon;
+use crate::service_address::Neighbour;
 
 const PORT: u16 = 179;
 /// The most bytes that are read at a time. A router can send its whole table.

@@ -4,8 +4,9 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use crate::bgp::{Neighbour, NextHops};
+use crate::bgp::NextHops;
 use crate::netlink::{LOOPBACK, Link, interfaces, is_link_local};
+use crate::service_address::Neighbour;
 
 /// The interfaces, without the addresses that other machines have too.
 pub(super) fn own_interfaces(shared: &[IpAddr]) -> Vec<Link> {

@@ -7,8 +7,8 @@ use socket2::{Domain, SockFilter, Socket, Type};
 
 use super::socket_options::{HOPS, send_with_highest_ttl};
 use super::target::Target;
-use crate::bgp::Neighbour;
 use crate::netlink::source_towards;
+use crate::service_address::Neighbour;
 
 /// The ports for direct neighbours, and for those behind other routers.
 const DIRECT: u16 = 3784;

@@ -11,12 +11,12 @@ use super::next_hop::next_hops;
 use super::path_link::{PathReceivers, default_source, sender};
 use super::target::{Target, TargetError};
 use crate::bgp::{
-    Advertisement, Neighbour, NextHops, PathEvent, PathWatch, RouteOffer, RouterAddress, Session, SessionEffect,
-    SessionEnd, SessionEvent, SessionSettings, Stagger, Standing,
+    Advertisement, NextHops, PathEvent, PathWatch, RouteOffer, Session, SessionEffect, SessionEnd, SessionEvent,
+    SessionSettings, Stagger, Standing,
 };
 use crate::host::{random, wall_ms};
 use crate::netlink::Link;
-use crate::service_address::{RouterSession, RouterState};
+use crate::service_address::{Neighbour, RouterAddress, RouterSession, RouterState};
 
 /// How long a new session waits for BFD. A router that still runs BFD with the last process would end the session otherwise.
 const BFD_WAIT_MS: u64 = 2500;

@@ -8,8 +8,8 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::bgp::{Announcer, BgpSettings};
-use crate::service_address::{Impairment, RouterState};
+use crate::bgp::Announcer;
+use crate::service_address::{BgpSettings, Impairment, RouterState};
 
 /// The interfaces to the routers, by their numbers.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -4,8 +4,8 @@ use std::io;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr, SocketAddrV6};
 use std::sync::Arc;
 
-use crate::bgp::RouterAddress;
 use crate::netlink::{Egress, Link, is_link_local, route_to, routers_on};
+use crate::service_address::RouterAddress;
 
 /// A router as the kernel reaches it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -24,10 +24,10 @@ use super::origin::AnswerOrigin;
 use super::query_log::wire_question;
 use super::responder::{Endpoints, Responder};
 use super::stream::ClientStream;
+use crate::access::ResponseSigner;
 use crate::admission::{Admitted, Answering, charge};
 use crate::answer::{Context, Deferred, Outcome, Transfer, Transport};
 use crate::host::spawn_blocking;
-use crate::update::ResponseSigner;
 use crate::zone::RecordType;
 
 /// With this much unwritten output, no further query is answered. One response may exceed it, so at most twice as much

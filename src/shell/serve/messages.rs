@@ -12,9 +12,10 @@ use super::connection::asks_for_transfer;
 use super::hickory::answer_notify;
 use super::query_log::question;
 use super::responder::Responder;
-use crate::access::{ClientAction, Requester};
+use crate::access::check_signature;
+use crate::access::{ClientAction, Requester, ResponseSigner, SignatureCheck, message_id};
 use crate::answer::{Context, Outcome, Transport, size_limit};
-use crate::update::{self, ResponseSigner, SignatureCheck, message_id};
+use crate::update;
 use crate::zone::Name;
 
 /// A message whose signature was checked.
@@ -37,7 +38,7 @@ impl Responder {
         let Some(updates) = self.updates() else {
             return Ok(CheckedMessage { message: message.into(), signer: None, requester });
         };
-        match update::check(message, &updates.access(), self.now().unix_s) {
+        match check_signature(message, &updates.access(), self.now().unix_s) {
             SignatureCheck::Unsigned => Ok(CheckedMessage { message: message.into(), signer: None, requester }),
             SignatureCheck::Signed { message, signer } => {
                 let requester = Requester { key: signer.key(), ..requester };

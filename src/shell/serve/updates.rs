@@ -12,17 +12,18 @@ use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-use crate::access::{Access, ClientAction, CredentialKind, PermittedUpdate, RefusalReason, Requester};
+use crate::access::{Access, ClientAction, CredentialKind, PermittedUpdate, RefusalReason, Requester, message_id};
 use crate::audit::{AuditJournal, RefusedClient};
 use crate::cluster_state::ZoneKind;
+use crate::member_zones::all_mirrored_zones;
 use crate::metrics::Metrics;
 use crate::node::{Applied, CommandError, Part, Transaction, Wait};
 use crate::pace::pause_after;
 use crate::ports::{CommandRequest, Published};
 use crate::replica::{ClientRequest, EditOrigin, EditSource};
-use crate::secondary::{MirroredZone, all_mirrored_zones};
+use crate::secondary::MirroredZone;
 use crate::text::shell_words;
-use crate::update::{ZoneUpdate, ZoneUpdateError, message_id};
+use crate::update::{ZoneUpdate, ZoneUpdateError};
 use crate::view::overlay_prerequisites;
 use crate::zone::{Change, Name, Prerequisite, Zone, served_serial};
 

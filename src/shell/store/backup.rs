@@ -17,6 +17,7 @@ use super::rows::{FILE_NOTES, META, META_FACTS, META_HOME, RowKey, TABLES, trans
 use super::{FORMAT, StoreError, database, home, load, migrate};
 use crate::codec;
 use crate::private_file;
+use crate::registry;
 use crate::replica::{Facts, Replica};
 use crate::zone::Name;
 
@@ -206,7 +207,7 @@ impl Backup {
             migrate::convert(path, &database, head.format)?;
         }
         let saved = load::load(path, &database).map_err(|error| damaged(error.to_string()))?;
-        let (replica, alarms) = Replica::load(saved);
+        let (replica, alarms) = Replica::load(saved, &registry::TABLES);
         if let Some(alarm) = alarms.into_iter().next() {
             return Err(damaged(alarm));
         }

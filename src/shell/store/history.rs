@@ -20,7 +20,7 @@ use super::rows::{
     existing,
 };
 use crate::codec;
-use crate::migration::Converted;
+use crate::replica::migration::Converted;
 use crate::replica::{Cause, ChangeKey, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery, LastEdits};
 use crate::zone::Name;
 

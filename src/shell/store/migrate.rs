@@ -7,10 +7,10 @@ use redb::{Database, WriteTransaction};
 
 use super::rows::{CHUNKS, JOURNAL, META, META_FORMAT, RowKey, transact};
 use super::{FORMAT, StoreError, history, load};
+use crate::cluster_state::zone_with_reserved_name;
 use crate::codec;
-use crate::migration::Converted;
+use crate::replica::migration::Converted;
 use crate::replica::{SavedZone, StoredState};
-use crate::view::zone_with_reserved_name;
 
 /// The oldest format that can be converted: that of the first release.
 pub(super) const OLDEST: u32 = 3;

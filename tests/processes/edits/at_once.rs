@@ -47,7 +47,7 @@ fn pairs() -> usize {
 fn two_deployments_at_once_are_told_if_the_zone_is_not_as_declared() {
     let cluster = Cluster::start(5);
     until("the cluster level", || {
-        cluster.nodes.iter().all(|node| node.status()["level"] == grapevine::membership::LEVEL)
+        cluster.nodes.iter().all(|node| node.status()["level"] == grapevine::system_tables::LEVEL)
     });
     let (mut told, mut merged) = (0, 0);
     for round in 0..pairs() + EXTRA_PAIRS {

@@ -1,14 +1,13 @@
 //! A cluster of an earlier release is upgraded node by node, while clients ask and edit.
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
-use std::thread;
+use std::{fs, thread};
 
-use grapevine::membership::{LEVEL, LOWEST_LEVEL};
+use grapevine::system_tables::{LEVEL, LOWEST_LEVEL};
 use hickory_server::proto::rr::{RData, RecordType};
 use serde_json::Value;
 

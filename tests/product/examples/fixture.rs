@@ -8,7 +8,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use grapevine::master::Marker;
-use grapevine::membership::LEVEL;
+use grapevine::system_tables::LEVEL;
 use serde_json::Value;
 
 use crate::world::{Message, Node, Response, UPSTREAM, World};

@@ -5,9 +5,9 @@ use std::net::IpAddr;
 
 use super::fixture::{Ask, CLIENT, Reply, content, server, zones};
 use crate::answer::{Context, Outcome, TransferAcl, answer};
-use crate::blocking::{POLICY_ZONE, group_origin, list_origin};
 use crate::cluster_state::ClusterSnapshot;
 use crate::migration::PolicyRecord;
+use crate::policy::{POLICY_ZONE, group_origin, list_origin};
 use crate::zone::Name;
 
 /// The zones of a cluster that blocks names, and others that look like them.

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::membership::member_event::{MemberEvent, MemberEventKind};
+use crate::system_tables::LEVEL;
 
 impl Net {
     pub(super) fn at(&self, index: usize) -> &Membership {

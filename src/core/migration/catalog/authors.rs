@@ -43,14 +43,14 @@ pub(crate) fn author_of(record: &RecordKey, context: Context<'_>) -> Author {
 }
 
 /// The notes to remove and to add with these records.
-pub(crate) fn author_notes<'a>(
+pub(crate) fn author_notes(
     removed: &BTreeSet<RecordKey>,
     added: &BTreeSet<RecordKey>,
-    author: impl Fn(&RecordKey) -> &'a Author,
+    author: &dyn Fn(&RecordKey) -> Author,
     context: Context<'_>,
 ) -> (Vec<RecordKey>, Vec<RecordKey>) {
-    let known = added.iter().filter(|record| author(record).at_ms > 0);
-    let new: BTreeSet<RecordKey> = known.filter_map(|it| Some(txt(place(it)?, &text_of(author(it))))).collect();
+    let known = added.iter().filter_map(|record| Some((place(record)?, author(record)))).filter(|(_, by)| by.at_ms > 0);
+    let new = BTreeSet::from_iter(known.map(|(owner, by)| txt(owner, &text_of(&by))));
     let old = removed.iter().chain(added).flat_map(|record| notes(record, context));
     (old.filter(|note| !new.contains(note)).collect(), new.into_iter().collect())
 }

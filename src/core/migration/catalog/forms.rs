@@ -17,10 +17,10 @@ use crate::zone::{Name, RecordKey, RecordType, catalog_name, rdata};
 /// A row that is read from a text: its key, its instance and its fields.
 pub(super) type OldRow = (String, String, Fields);
 
-pub(super) struct Form {
+pub(crate) struct Form {
     /// The first label of the owner.
     label: &'static str,
-    pub(super) table: &'static str,
+    pub(crate) table: &'static str,
     /// Whether every text is encrypted.
     pub(super) is_sealed: bool,
     /// Whether the texts have notes with their authors.
@@ -106,7 +106,7 @@ fn object(value: Value) -> Fields {
 }
 
 impl Form {
-    pub(super) fn at(owner: &[u8]) -> Option<&'static Form> {
+    pub(crate) fn at(owner: &[u8]) -> Option<&'static Form> {
         FORMS.iter().zip(&*OWNERS).find(|(_, own)| own.as_wire() == owner).map(|(form, _)| form)
     }
 
@@ -127,11 +127,6 @@ pub(super) fn txt(owner: Name, text: &str) -> RecordKey {
 
 pub(super) fn stored_text(record: &RecordKey) -> Option<String> {
     rdata::joined_strings(record.rdata.as_wire()).filter(|_| record.rtype == RecordType::TXT)
-}
-
-/// The table whose old forms are at this name of the catalog.
-pub(crate) fn schema_at(owner: &[u8]) -> Option<&'static Schema> {
-    Schema::named(Form::at(owner)?.table)
 }
 
 /// Whether all rows of a table have the empty instance in their old form, although they have others as cells.

@@ -12,6 +12,6 @@ mod setting_log;
 mod tests;
 
 pub(crate) use authors::{author_notes, author_of, is_author_note, with_notes};
-pub(crate) use forms::{lacks_instances, plain, resealed, schema_at};
+pub(crate) use forms::{Form, lacks_instances, plain, resealed};
 pub(crate) use read::{cells, places};
 pub(super) use read::{old_cell, row_cells};

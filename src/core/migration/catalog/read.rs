@@ -16,9 +16,9 @@ use crate::tables::{Kind, Schema};
 use crate::zone::RecordKey;
 
 /// The tables and keys that a record belongs to. One that cannot be decrypted has the empty key.
-pub(crate) fn places(record: &RecordKey, sealer: &KeySealer) -> Vec<(&'static Schema, String)> {
+pub(crate) fn places(record: &RecordKey, sealer: &KeySealer) -> Vec<(&'static str, String)> {
     let Some(form) = Form::at(record.owner.as_wire()) else { return Vec::new() };
-    let keys = match plain(record, sealer) {
+    match plain(record, sealer) {
         None => vec![(form.table, String::new())],
         Some(_) if form.table == Setting::TABLE => {
             let keys = |it: ClusterSetting| {
@@ -27,8 +27,7 @@ pub(crate) fn places(record: &RecordKey, sealer: &KeySealer) -> Vec<(&'static Sc
             setting_change(record, sealer).into_iter().flat_map(keys).collect()
         }
         Some(text) => (form.read)(&text).into_iter().map(|(key, ..)| (form.table, key)).collect(),
-    };
-    keys.into_iter().filter_map(|(table, key)| Some((Schema::named(table)?, key))).collect()
+    }
 }
 
 pub(super) fn setting_change(record: &RecordKey, sealer: &KeySealer) -> Option<ClusterSetting> {

@@ -16,9 +16,9 @@ use crate::zone::RecordKey;
 const CONVERTED: &str = "_converted";
 
 /// The marker of a row, which is the same on all nodes.
-pub(crate) fn marker(id: &RowId) -> RecordKey {
+pub(crate) fn marker(schema: &Schema, key: &str) -> RecordKey {
     let cell = old_cell(Register::new("", CONVERTED, None), Some("true".to_owned()), &Author::default());
-    cell.encode(id.schema(), &id.key, None).expect("plain cells need no key")
+    cell.encode(schema, key, None).expect("plain cells need no key")
 }
 
 /// Whether a row was copied from records.
@@ -29,7 +29,7 @@ pub(crate) fn is_moved(schema: &Schema, decoded: &Decoded<'_>) -> bool {
 impl Tables {
     /// Whether a row has been converted into records.
     pub fn is_converted(&self, id: &RowId) -> bool {
-        let marker = marker(id);
+        let marker = marker(self.schema(id), &id.key);
         !self.has_key(id) && self.records(id).any(|record| *record == marker)
     }
 }
@@ -42,13 +42,13 @@ pub(crate) fn has_late_cells(decoded: &Decoded<'_>) -> bool {
 
 /// Applies the late cells of a table to the rows that the records define.
 pub(super) fn apply_late_cells<K: Kind>(rows: &mut BTreeMap<String, K>, tables: &Tables) {
-    for id in tables.with_trouble(Trouble::Late).filter(|id| id.schema().is::<K>()) {
+    for id in tables.with_trouble(Trouble::Late).filter(|id| id.is::<K>()) {
         let Some(row) = rows.remove(&id.key) else { continue };
-        let copy = row_cells(id.schema(), "", &to_fields(&row), &Author::default());
+        let copy = row_cells(tables.schema(id), "", &to_fields(&row), &Author::default());
         let copy = Vec::from_iter(copy.into_iter().map(|cell| Cell { is_old: false, ..cell }));
-        let late = Decoded::new(id.schema(), tables.records(id), tables.context());
+        let late = Decoded::new(tables.schema(id), tables.records(id), tables.context());
         let cells = copy.iter().chain(late.cells.iter().map(|(cell, _)| cell));
-        if let Some(image) = Registers::new(id.schema(), cells).rows().into_iter().next() {
+        if let Some(image) = Registers::new(tables.schema(id), cells).rows().into_iter().next() {
             let merged = image.and_then(|image| from_fields::<K>(&image.fields)).filter(|row| row.check().is_ok());
             rows.insert(id.key.clone(), merged.unwrap_or(row));
         }

@@ -6,11 +6,11 @@ use std::time::UNIX_EPOCH;
 
 use super::PolicyRecord;
 use super::late::apply_late_cells;
-use crate::blocking::{
-    EXEMPT, Group, GroupMember, Hours, ListRefresh, Pause, Subscription, is_short_name, policy_zone, special_label,
-};
 use crate::devices::Device;
 use crate::encryption::{is_sealed_url, shown_url};
+use crate::policy::{
+    EXEMPT, Group, GroupMember, Hours, ListRefresh, Pause, Subscription, is_short_name, policy_zone, special_label,
+};
 use crate::tables::kind::{Fields, to_fields};
 use crate::tables::{Kind, OrderedSet, RowId, Schema, Tables};
 use crate::zone::{Change, Name, NameEntry, RecordType, Zone, rdata};
@@ -200,10 +200,10 @@ impl PolicyRows {
     /// The rows that have records, unless their tables would refuse them. A URL that no cluster key decrypts stays as it is.
     pub fn convertible(&self) -> impl Iterator<Item = &RowId> {
         fn is_valid<K: Kind>(rows: &BTreeMap<String, K>, id: &RowId) -> bool {
-            rows.get(&id.key).filter(|_| id.schema().is::<K>()).is_none_or(|row| row.check().is_ok())
+            rows.get(&id.key).filter(|_| id.is::<K>()).is_none_or(|row| row.check().is_ok())
         }
         self.recorded.iter().filter(|id| {
-            let list = self.lists.get(&id.key).filter(|_| id.schema().is::<Subscription>());
+            let list = self.lists.get(&id.key).filter(|_| id.is::<Subscription>());
             list.is_none_or(|list| !is_sealed_url(&list.source))
                 && is_valid(&self.lists, id)
                 && is_valid(&self.devices, id)
@@ -214,7 +214,7 @@ impl PolicyRows {
     /// Whether a row is the same in another configuration.
     pub(crate) fn has_same(&self, other: &PolicyRows, id: &RowId) -> bool {
         fn is_same<K: Kind + PartialEq>(one: &BTreeMap<String, K>, other: &BTreeMap<String, K>, id: &RowId) -> bool {
-            !id.schema().is::<K>() || one.get(&id.key).is_some_and(|row| other.get(&id.key) == Some(row))
+            !id.is::<K>() || one.get(&id.key).is_some_and(|row| other.get(&id.key) == Some(row))
         }
         is_same(&self.lists, &other.lists, id)
             && is_same(&self.refreshes, &other.refreshes, id)

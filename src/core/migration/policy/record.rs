@@ -14,8 +14,8 @@
 
 use std::fmt;
 
-use crate::blocking::{Group, ListRefresh, Pause, Subscription, group_origin, is_short_name, list_origin};
 use crate::devices::Device;
+use crate::policy::{Group, ListRefresh, Pause, Subscription, group_origin, is_short_name, list_origin};
 use crate::tables::RowId;
 use crate::zone::Name;
 use crate::zone::rdata::strings;
@@ -58,8 +58,12 @@ impl<'a> PolicyRecord<'a> {
 
     /// The kind of record with this label. `name` is what comes before it.
     pub(super) fn of(label: &str, name: Option<&'a str>) -> Option<PolicyRecord<'a>> {
+        PolicyRecord::all(name).into_iter().find(|kind| kind.parts() == (label, name))
+    }
+
+    fn all(name: Option<&'a str>) -> [PolicyRecord<'a>; 8] {
         let named = name.unwrap_or_default();
-        let kinds = [
+        [
             PolicyRecord::Source(named),
             PolicyRecord::Allows(named),
             PolicyRecord::Wanted(named),
@@ -68,8 +72,7 @@ impl<'a> PolicyRecord<'a> {
             PolicyRecord::Group(named),
             PolicyRecord::Device(named),
             PolicyRecord::Pause(name),
-        ];
-        kinds.into_iter().find(|kind| kind.parts() == (label, name))
+        ]
     }
 
     /// The kind of record at a name of the cluster's policy zone, in wire form.
@@ -131,8 +134,8 @@ impl fmt::Display for PolicyRecord<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::blocking::special_label;
     use crate::codec::golden::Golden;
+    use crate::policy::special_label;
 
     fn owner(record: PolicyRecord<'_>) -> String {
         record.owner(&"rpz.example.".parse().expect("a name")).expect("a name").to_string()
@@ -163,9 +166,10 @@ mod tests {
 
     #[test]
     fn the_owner_of_a_record_leads_back_to_its_kind() {
-        let origin = crate::blocking::policy_zone();
-        for record in [PolicyRecord::Source("ads"), PolicyRecord::Group("kids"), PolicyRecord::Pause(None)] {
+        let origin = crate::policy::policy_zone();
+        for record in PolicyRecord::all(Some("ads")).into_iter().chain([PolicyRecord::Pause(None)]) {
             let owner = record.owner(&origin).expect("a name");
+            assert!(crate::replica::migration::is_row_owner(&owner));
             let (name, label) = special_label(owner.as_wire(), &origin).expect("it is special");
             let name = name.split_first().map(|(_, name)| std::str::from_utf8(name).expect("letters"));
             assert_eq!(PolicyRecord::of(std::str::from_utf8(label).expect("letters"), name), Some(record));

@@ -2,8 +2,8 @@
 
 use std::sync::LazyLock;
 
-use crate::blocking::policy_zone;
 use crate::encryption::{KeySealer, is_sealed_url, without_secrets};
+use crate::policy::policy_zone;
 use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Zone, rdata};
 
 fn is_source(owner: &Name) -> bool {

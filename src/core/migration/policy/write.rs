@@ -2,8 +2,8 @@
 
 use super::late::marker;
 use super::{PolicyRecord, PolicyRecords};
-use crate::blocking::{Group, ListRefresh, Pause, Subscription, policy_zone};
 use crate::devices::Device;
+use crate::policy::{Group, ListRefresh, Pause, Subscription, policy_zone};
 use crate::tables::{Kind, RowChange, RowId, TableDraft, TableError, Trouble};
 use crate::zone::{Change, Rdata, RecordKey, RecordType};
 
@@ -41,7 +41,10 @@ impl<'d> PolicyWriter<'d> {
             self.changes.extend(rrset.into_iter().flat_map(|rrset| rrset.rdatas()).map(key).map(Change::Remove));
         }
         if is_late {
-            self.rows.edit(&Vec::from_iter(tables.records(&id).cloned()), after.map(|_| marker(&id)).as_slice());
+            self.rows.edit(
+                &Vec::from_iter(tables.records(&id).cloned()),
+                after.map(|_| marker(tables.schema(&id), key)).as_slice(),
+            );
         }
         // The change starts from a copy, so that its removals leave tombstones and win over the copy of another node.
         if let Some(before) = before.filter(|_| !has_row) {

@@ -2,10 +2,11 @@
 
 use super::queue::{QueuedEdit, QueuedMode};
 use super::{Edits, Expected};
-use crate::blocking::{Blocking, BlockingChange, BlockingDraft, POLICY_ZONE};
+use crate::blocking::{Blocking, BlockingChange, BlockingDraft};
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{CommandError, Edit, Ticket};
+use crate::policy::POLICY_ZONE;
 use crate::replica::EditSource;
 
 impl Edits {
@@ -39,7 +40,7 @@ impl Edits {
         if edited.is_none() {
             return Err(CommandError::NoSuchZone(zone));
         }
-        let checked = draft.finish(&mut entries)?.remove(&zone).unwrap_or_default();
+        let checked = draft.finish(&mut entries.rows)?.remove(&zone).unwrap_or_default();
         self.expect(ticket, Expected { wait, said: checked.said, ..Expected::default() });
         let source = source.or_noted(checked.note);
         let edit = Edit { zone, changes: checked.records, serial: None, source };

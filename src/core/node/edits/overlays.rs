@@ -3,9 +3,10 @@
 
 use super::queue::Creation;
 use super::{Edits, Expected};
-use crate::blocking::{is_generated, policy_zone};
+use crate::blocking::is_generated;
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, DirectEdit, Edit, Ticket};
+use crate::policy::policy_zone;
 use crate::replica::{EditOrigin, EditSource};
 use crate::view::{SERIAL_OFFSET, View, ViewRefusal, overlay_changes};
 use crate::zone::{Change, Name, Soa, Zone, catalog_name, is_wire_occluded, serial_gt};

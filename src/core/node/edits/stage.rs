@@ -4,16 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::queue::{Creation, QueuedEdit};
 use super::{Edits, Expected, Waiter, refusal};
-use crate::blocking::{is_generated, policy_zone};
+use crate::blocking::is_generated;
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, ConfigChange, Detail, Edit, Ticket};
+use crate::policy::policy_zone;
 use crate::replica::{
     Author, CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, StageError, Staged, Wanted, rrset_notes,
     zone_label, zone_notes,
 };
 use crate::secondary::MirroredZone;
-use crate::tables::{Recreation, RowId};
+use crate::system_tables::Recreation;
+use crate::tables::RowId;
 use crate::zone::{Name, catalog_name};
 
 impl Edits {

@@ -6,14 +6,15 @@ use std::sync::Arc;
 
 use super::waiter::Waiter;
 use super::{Edits, Expected, detailed, refusal};
-use crate::blocking::{BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, policy_zone, zone_of_removed};
+use crate::blocking::{BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, zone_of_removed};
 use crate::cluster_state::{ClusterChange, EntryChange, EntryDraft};
 use crate::node::state::NodeState;
 use crate::node::{Applied, Command, CommandError, Declare, Detail, Part, Ticket, Transaction};
+use crate::policy::policy_zone;
 use crate::replica::{
     Author, Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, EditTerms, Staged, Stated,
 };
-use crate::tables::Recreation;
+use crate::system_tables::Recreation;
 use crate::zone::{Change, Name, Zone, catalog_name, served_serial};
 
 /// The result of one of the changes, while it is being stored.
@@ -211,7 +212,7 @@ impl Draft<'_> {
                 self.state.replica.draft_early_deletion(&mut catalog, &zone);
             }
         }
-        let policy_edits = policies.finish(&mut entries)?;
+        let policy_edits = policies.finish(&mut entries.rows)?;
         let policy_note = policy_edits.get(&policy_zone()).map_or_default(|edit| edit.note.clone());
         for (zone, edit) in policy_edits {
             self.edit_policy(&zone, edit).map_err(|reason| in_part(parts, &zone, reason))?;

@@ -3,10 +3,11 @@
 
 use super::{detailed, refusal};
 use crate::cluster_state::ClusterChange;
+use crate::member_zones::lists_member;
 use crate::node::state::NodeState;
 use crate::node::{Applied, Command, CommandError, ConfigChange, Detail, DirectEdit, Edit, Severity};
 use crate::replica::{EditOrigin, EditSource, Replacement, Staged, WholeSource};
-use crate::secondary::{MirroredZone, lists_member};
+use crate::secondary::MirroredZone;
 use crate::tables::RowId;
 use crate::view::{View, ViewRefusal, check_signed_base};
 use crate::zone::{Change, Name, RecordType, Zone};

@@ -8,18 +8,17 @@ use rand::{RngExt, SeedableRng};
 
 use super::world::{World, name, sealer};
 use super::*;
-use crate::access::Rule;
-use crate::blocking::{BlockingChange, GroupClients, ListPurpose, RuleScope, Subject, listed_names, new_policy_zone};
+use crate::access::{Rule, TsigKey};
+use crate::blocking::{
+    BlockingChange, ChangeOutcome, GroupClients, ListPurpose, RuleScope, Subject, listed_names, new_policy_zone,
+};
 use crate::cluster_state::{ClusterChange, ClusterSnapshot, EntryChange};
+use crate::net::HardwareAddress;
+use crate::policy::{GroupMember, Hours, POLICY_ZONE};
 use crate::random_tests::rounds;
 use crate::secondary::CatalogZone;
-use crate::settings::strings;
+use crate::settings::{ClusterSetting, strings};
 use crate::tables::RowChange;
-
-use crate::access::TsigKey;
-use crate::blocking::{ChangeOutcome, GroupMember, Hours, POLICY_ZONE};
-use crate::net::HardwareAddress;
-use crate::settings::ClusterSetting;
 use crate::users::{Token, TokenScope, User};
 
 const GROUPS: [&str; 2] = ["kids", "Guests"];

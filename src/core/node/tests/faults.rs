@@ -3,6 +3,7 @@
 use super::kept::Kept;
 use super::world::World;
 use super::*;
+use crate::codec::PROTOCOL;
 use crate::node::wire::{Enclosed, Gossip};
 use crate::replica::{Facts, SavedZone};
 use crate::report::WriteFailure;
@@ -270,18 +271,18 @@ fn a_node_of_another_version_is_left_alone_and_told_of() {
     let from = "127.0.0.9:7946".parse().expect("an address");
     let mut told = 0;
     for _ in 0..3 {
-        let payload = vec![(wire::PROTOCOL + 2) << 2, 1, 2, 3];
+        let payload = vec![(PROTOCOL + 2) << 2, 1, 2, 3];
         let effects = node.handle(Event::Datagram { from, payload }, at(1));
         let of_version = |effect: &&Effect| matches!(effect, Effect::Report { severity: Severity::Error, message } if message.contains("same release"));
         told += effects.iter().filter(of_version).count();
     }
     assert_eq!(told, 1);
-    let request = Event::Request { inbound: InboundId(9), payload: vec![wire::PROTOCOL + 1, 0] };
+    let request = Event::Request { inbound: InboundId(9), payload: vec![PROTOCOL + 1, 0] };
     let answer = node.handle(request, at(1)).into_iter().find_map(|effect| match effect {
         Effect::Respond { payload, .. } => Some(payload),
         _ => None,
     });
-    assert_eq!(answer.expect("an answer").first(), Some(&wire::PROTOCOL), "the requester learns the protocol version");
+    assert_eq!(answer.expect("an answer").first(), Some(&PROTOCOL), "the requester learns the protocol version");
 }
 
 #[test]

@@ -32,7 +32,7 @@ fn an_inquiry_reaches_the_shell_of_the_other_member_and_its_reply_comes_back() {
     let (mut here, mut there) = (started(false), started(false));
     let (id, mut payload) = inquire(&mut here);
     // As for a member of this release.
-    payload[0] = crate::membership::LEVEL;
+    payload[0] = crate::system_tables::LEVEL;
     let effects = handle(&mut there, Event::Request { inbound: InboundId(3), payload });
     let [Effect::Inquiry { inbound: InboundId(3), inquiry: Inquiry::Held }] = &effects[..] else {
         panic!("{effects:?}")

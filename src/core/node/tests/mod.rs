@@ -74,7 +74,7 @@ fn started(joins: bool) -> Node {
 }
 
 fn ask(node: &mut Node, request: &Request) -> Response {
-    let payload = crate::codec::encode(&(crate::membership::LEVEL, request));
+    let payload = crate::codec::encode(&(crate::system_tables::LEVEL, request));
     let effects = handle(node, Event::Request { inbound: InboundId(1), payload });
     let payload = effects.into_iter().find_map(|effect| match effect {
         Effect::Respond { payload, .. } => Some(payload),

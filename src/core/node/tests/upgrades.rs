@@ -6,8 +6,9 @@ use std::net::SocketAddr;
 use super::kept::Kept;
 use super::world::{World, ZONE, a, name};
 use super::*;
-use crate::membership::{LEVEL, LOWEST_LEVEL};
+use crate::codec::PROTOCOL;
 use crate::replica::{Facts, NoteKind, catalog_notes};
+use crate::system_tables::{LEVEL, LOWEST_LEVEL};
 
 /// A member that nobody has heard of since a restart.
 const AWAY: &str = "127.0.0.1:6999";
@@ -87,7 +88,7 @@ fn a_request_in_the_form_of_earlier_releases_gets_nothing_without_such_a_member(
     let mut node = started(false);
     let request = Request::State { incarnation: the_zone(&node) };
     assert_matches!(ask(&mut node, &request), Response::Pulled(_));
-    for first in [wire::PROTOCOL, LOWEST_LEVEL] {
+    for first in [PROTOCOL, LOWEST_LEVEL] {
         let payload = crate::codec::encode(&(first, &request));
         let effects = handle(&mut node, Event::Request { inbound: InboundId(2), payload });
         let gone = wire::encode(&Response::Gone);

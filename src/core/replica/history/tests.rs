@@ -106,7 +106,7 @@ fn remove(label: &str, last: u8) -> Change {
 
 impl Bench {
     fn new(actor: u8) -> Bench {
-        let (replica, _) = Replica::load(StoredState::default());
+        let (replica, _) = Replica::load(StoredState::default(), &());
         Bench { replica, disk: Disk::default(), actor: ActorId([actor; 16]), seen: BTreeMap::new() }
     }
 
@@ -148,7 +148,7 @@ impl Bench {
 
     /// Keeps what a crash leaves, and starts again.
     fn crash(&mut self) {
-        let (replica, alarms) = Replica::load(self.disk.saved());
+        let (replica, alarms) = Replica::load(self.disk.saved(), &());
         assert_eq!(alarms, Vec::<String>::new());
         self.replica = replica;
         self.disk.keep(self.replica.record_start());

@@ -4,14 +4,16 @@ use std::assert_matches;
 
 use super::super::cell::{Cell, Register};
 use super::*;
-use crate::access::{Rule, TsigKey};
-use crate::blocking::{Group, ListFile, ListRefresh, Pause, RestrictedList, Subscription};
+use crate::access::{Logout, Rule, TsigKey};
 use crate::codec::golden::Golden;
 use crate::devices::Device;
 use crate::dnssec::SigningKeys;
+use crate::policy::{Group, ListFile, ListRefresh, Pause, RestrictedList, Subscription};
+use crate::replica::MissedChange;
 use crate::secondary::{CatalogZone, MirroredZone};
 use crate::settings::{Setting, SettingChange};
-use crate::users::{Logout, Token, User};
+use crate::system_tables::{ClusterLevel, DeletedZone, Irreversible};
+use crate::users::{Token, User};
 
 const LIST: &str = "resolver.upstreams";
 
@@ -321,7 +323,7 @@ fn the_golden_cells_of_each_kind() {
         rdata: Rdata::new([192, 0, 2, 1].as_slice()),
     });
     let sessions = crate::access::EndedSessions { user: "eve".to_owned(), first_ms: 1, last_ms: 2, expires_s: 3 };
-    let clients = |texts: &[&str]| texts.iter().filter_map(|text| crate::blocking::GroupMember::read(text)).collect();
+    let clients = |texts: &[&str]| texts.iter().filter_map(|text| crate::policy::GroupMember::read(text)).collect();
     let [mut one, _] = partition(&[
         RowChange::put(&crate::migration::Format {}),
         RowChange::put(&CatalogZone { origin: "cat.example.".parse().expect("a name") }),
@@ -353,7 +355,7 @@ fn the_golden_cells_of_each_kind() {
             is_allowlist: true,
             is_for_all: false,
             groups: vec!["kids".to_owned()],
-            hours: crate::blocking::Hours::of_label("2000-0700-sat-sun"),
+            hours: crate::policy::Hours::of_label("2000-0700-sat-sun"),
             is_off: false,
         }),
         RowChange::put(&Irreversible { what: "keys rotated".to_owned(), at_ms: 7 }),

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use super::*;
 use crate::access::TsigKey;
 use crate::encryption::KeySealer;
+use crate::registry::TABLES;
 use crate::settings::{ClusterSetting, ListEdit, Setting, list};
 use crate::users::{Token, TokenScope, User};
 use crate::zone::{Change, Rdata, Record, RecordKey, Soa, Zone, ZoneContent, ZoneDelta, catalog_name};
@@ -37,7 +38,7 @@ fn record(RecordKey { owner, rtype, rdata }: RecordKey) -> Record {
 impl Replica {
     /// A replica that writes the old forms.
     pub(crate) fn old() -> Replica {
-        let tables = Tables::new(Arc::new(KeySealer::new(vec![[1; 32]])));
+        let tables = Tables::new(&TABLES, Arc::new(KeySealer::new(vec![[1; 32]])));
         Replica { name: "ns1", records: BTreeMap::new(), seen: BTreeSet::new(), tables, is_old: true }
     }
 
@@ -88,7 +89,7 @@ impl Replica {
         self.seen.insert(dot);
         self.publish();
         let mut delta = RowDelta::default();
-        delta.append(&edit);
+        delta.append(&edit, &TABLES);
         delta
     }
 

@@ -10,6 +10,7 @@ use proptest::test_runner::RngSeed;
 use super::*;
 use crate::access::{Rule, TsigKey};
 use crate::random_tests::rounds;
+use crate::registry::TABLES;
 use crate::settings::{Setting, elements, list};
 use crate::users::{Token, User};
 
@@ -205,7 +206,7 @@ impl World {
             let other = self.replicas[from].clone();
             self.replicas[at].merge(&other);
         }
-        let mut restarted = Tables::new(Arc::clone(&self.replicas[0].tables.sealer));
+        let mut restarted = Tables::new(&TABLES, Arc::clone(&self.replicas[0].tables.sealer));
         restarted.advance(Some(&self.replicas[0].catalog()));
         let end = facts(&restarted);
         assert!(self.replicas.iter().all(|replica| facts(&replica.tables) == end), "all nodes agree");

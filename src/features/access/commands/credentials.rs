@@ -3,9 +3,8 @@
 
 use serde::de::DeserializeOwned;
 
-use crate::access::CredentialKind;
-use crate::access::{AccessRule, ClientAction};
-use crate::admin::ApiCall;
+use crate::access::{AccessRule, ClientAction, CredentialKind};
+use crate::api::ApiCall;
 use crate::cli::{CommandFailure, ControlArgs, Exit, TextTable, ago, ask, print};
 use crate::features::access::credentials::{
     CREDENTIALS, CredentialReport, CredentialsReport, LastUse, MadeBy, SilentMember,

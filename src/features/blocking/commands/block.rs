@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::hours::HoursArgs;
 use super::policy_zone::{GroupArg, read, zone_of_group};
-use crate::admin::ApiRequest;
-use crate::blocking::{GroupMember, POLICY_ZONE, Schedule, Subject};
+use crate::api::ApiRequest;
+use crate::blocking::Subject;
 use crate::cli::{
     CommandFailure, Exit, OutputArgs, TextTable, ask_policy, change_policy, print, print_json, show_policy_change, warn,
 };
@@ -13,6 +13,7 @@ use crate::client::ControlClient;
 use crate::features::blocking::change::{ALLOW, BLOCK, NamesRequest, UNBLOCK};
 use crate::features::blocking::report::{DeviceRuleReport, NameReport, POLICY_NAMES};
 use crate::features::blocking::warnings::precedence_of;
+use crate::policy::{GroupMember, POLICY_ZONE, Schedule};
 use crate::transaction::Edited;
 use crate::zone::Name;
 

@@ -2,7 +2,6 @@
 
 use super::hours::HoursArgs;
 use super::policy_zone::{GroupArg, read};
-use crate::blocking::Schedule;
 use crate::cli::{
     CommandFailure, ControlArgs, Exit, OutputArgs, TextTable, ask, ask_policy, change_set, exit_of_set, print, warn,
     warn_of_missing,
@@ -12,6 +11,7 @@ use crate::features::blocking::FilterRequest;
 use crate::features::blocking::filters::AVAILABLE_FILTERS;
 use crate::features::blocking::report::ListReport;
 use crate::node::WaitFor;
+use crate::policy::Schedule;
 
 /// Manages content filters: safe search, and blocked services such as YouTube or TikTok
 #[derive(clap::Subcommand, Debug)]

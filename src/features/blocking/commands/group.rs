@@ -4,7 +4,6 @@ use anyhow::anyhow;
 use ipnet::IpNet;
 
 use super::policy_zone::{read, send_change};
-use crate::blocking::GroupMember;
 use crate::cli::{
     CommandFailure, ControlArgs, Exit, OutputArgs, ShowArgs, TextTable, ask_policy, change_policy, change_set, print,
     print_policy_change, print_set,
@@ -12,6 +11,7 @@ use crate::cli::{
 use crate::features::blocking::change::{GroupRequest, REMOVE_GROUP, SET_GROUP};
 use crate::features::blocking::report::{GroupReport, ListReport};
 use crate::node::WaitFor;
+use crate::policy::GroupMember;
 
 /// Manages client groups, each with its own blocklists and blocked names
 #[derive(clap::Subcommand, Debug)]

@@ -1,7 +1,7 @@
 //! The hours in which a rule counts, as options of a command.
 
-use crate::blocking::{Hours, Schedule};
 use crate::cli::{CommandFailure, Exit};
+use crate::policy::{Hours, Schedule};
 
 /// The schedule of a rule.
 #[derive(clap::Args, Debug, Default)]

@@ -2,11 +2,12 @@
 
 use std::net::IpAddr;
 
-use crate::admin::{ApiCall, Remedy};
-use crate::blocking::{BlockingRefusal, check_short_name, group_origin};
+use crate::api::{ApiCall, Remedy};
+use crate::blocking::BlockingRefusal;
 use crate::cli::{CommandFailure, ControlArgs, Exit, ask, change_policy, print_policy_change};
 use crate::client::ControlClient;
 use crate::features::blocking::report::{BLOCKING, BlockingReport, GroupReport};
+use crate::policy::{check_short_name, group_origin};
 use crate::transaction::Edited;
 use crate::zone::Name;
 

@@ -8,7 +8,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use super::download::DownloadError;
 use super::services::RegistryError;
 use super::unpack::UnpackError;
-use crate::admin::Remedy;
+use crate::api::Remedy;
 use crate::blocking::Blocklist;
 use crate::blocklist::{ConvertError, MAX_LIST_BYTES};
 use crate::cluster::{Cluster, CommandFailed};

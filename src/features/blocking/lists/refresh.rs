@@ -15,9 +15,7 @@ use super::packing::{RECHECK_AFTER, is_packed, may_pack};
 use super::reading::{ReadingLimits, RefreshError, declare, read_file};
 use super::services::selected;
 use super::unpack::list_text;
-use crate::blocking::{
-    Blocklist, ListFile, ListState, RestrictedList, Subscription, file_of, filter_url, without_quote,
-};
+use crate::blocking::{Blocklist, ListState, file_of, filter_url, without_quote};
 use crate::blocklist::{ConvertedList, convert};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
@@ -27,6 +25,7 @@ use crate::features::blocking::state::BlockingFeature;
 use crate::host::{spawn_blocking, wall_ms};
 use crate::jobs::{Backoff, Limits};
 use crate::node::Part;
+use crate::policy::{ListFile, RestrictedList, Subscription};
 use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::SecretFiles;
 use crate::tables::{Kind, RowChange, Trouble};

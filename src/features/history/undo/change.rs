@@ -7,17 +7,19 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 
 use super::fetch::FetchedVersions;
-use crate::admin::{ApiError, Caller, not_undone};
-use crate::blocking::policy_zone;
+use crate::api::{ApiError, Caller, not_undone};
 use crate::cluster::by;
 use crate::cluster_state::{ClusterSnapshot, ZoneKind};
 use crate::features::history::state::HistoryFeature;
 use crate::inquiry::{ChangeName, ChangeOutline, OutlineChange};
 use crate::master::printable;
+use crate::member_zones::all_mirrored_zones;
 use crate::node::Part;
+use crate::policy::policy_zone;
+use crate::registry::TABLES;
+use crate::replica::CatalogRows;
 use crate::replica::{Authorship, Cause, ChangeKind, EditOrigin, HistoryEntry};
-use crate::secondary::{CatalogZone, all_mirrored_zones, member_owner};
-use crate::tables::is_policy_cell;
+use crate::secondary::{CatalogZone, member_owner};
 use crate::zone::{Name, Record, catalog_name, served_serial};
 
 /// How long before its author's timestamp a change can appear in the history of a node, because of clock skew.
@@ -113,7 +115,7 @@ impl RecordedChange {
 
     /// Whether the change has rows of the blocking configuration, but not their edit of the zone `rpz`.
     fn lacks_policy_edit(&self) -> bool {
-        let is_policy = |record: &Record| is_policy_cell(record.owner.as_wire());
+        let is_policy = |record: &Record| TABLES.is_policy_cell(record.owner.as_wire());
         let mut deltas = self.entries.iter().filter_map(|entry| entry.delta.as_ref());
         deltas.any(|delta| delta.removed.iter().chain(&delta.added).any(is_policy))
             && self.entries.iter().all(|entry| entry.zone != policy_zone())

@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use super::plan::Planner;
 use crate::access::Rule;
-use crate::admin::{ApiError, not_undone};
-use crate::blocking::{Blocking, ClientGroup, DeviceRule, GroupMember, listed_names};
+use crate::api::{ApiError, not_undone};
+use crate::blocking::{Blocking, ClientGroup, DeviceRule, listed_names};
 use crate::features::history::state::HistoryFeature;
 use crate::local::{LocalDomain, LocalRecord};
 use crate::node::Part;
+use crate::policy::GroupMember;
 use crate::replica::HistoryEntry;
 use crate::tables::{Author, Kind};
 use crate::view::View;

@@ -5,9 +5,9 @@ use std::slice;
 
 use super::change::CLOCK_OFFSET_MS;
 use super::plan::{Planner, rows_of};
-use crate::admin::{ApiError, not_undone};
-use crate::blocking::policy_zone;
+use crate::api::{ApiError, not_undone};
 use crate::features::history::state::HistoryFeature;
+use crate::policy::policy_zone;
 use crate::replica::{ChangeKind, EditTerms, HistoryEntry, Standing, change_key};
 use crate::tables::{Reversal, RowDelta, RowId};
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, catalog_name};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::plan::Planner;
-use crate::admin::{ApiError, Needs, not_undone};
+use crate::api::{ApiError, Needs, not_undone};
 use crate::cluster_state::{ZoneKind, granted_rules};
 use crate::features::secondary::removed_properties;
 use crate::node::Part;

@@ -7,10 +7,8 @@ use std::sync::Arc;
 use super::change::RecordedChange;
 use super::fetch::FetchedVersions;
 use super::later::drop_reverted;
-use crate::admin::{ApiError, Caller, Needs, Remedy, not_undone};
-use crate::blocking::{
-    ClientGroup, Group, Subscription, device_rules, group_origin, is_generated, list_origin, policy_zone,
-};
+use crate::api::{ApiError, Caller, Needs, Remedy, not_undone};
+use crate::blocking::{ClientGroup, device_rules, is_generated};
 use crate::cluster::versions;
 use crate::cluster_state::is_disposable;
 use crate::features::blocking::{broken_warning, stale_warning};
@@ -18,9 +16,12 @@ use crate::features::history::state::HistoryFeature;
 use crate::local::LocalRecord;
 use crate::migration::{PolicyRecord, converted_name, has_locked_url, is_screened, late_removal_set, moved_rows};
 use crate::node::{Part, ZoneStatus};
+use crate::policy::{Group, Subscription, group_origin, list_origin, policy_zone};
+use crate::registry::TABLES;
 use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, Hlc, change_key, is_note};
 use crate::settings::ClusterSetting;
-use crate::tables::{DeletedZone, Kind, Permission, RowDelta, Tables};
+use crate::system_tables::DeletedZone;
+use crate::tables::{Kind, Permission, RowDelta, Tables};
 use crate::text::and_more;
 use crate::zone::{Change, Name, RevertedEdit, Zone, ZoneDelta, served_serial};
 
@@ -72,7 +73,7 @@ pub(super) fn check_access(shared: &HistoryFeature, caller: &Caller, change: &Re
         _ if entry.is_configuration() && change.is_file_deletion() => Ok(()),
         // `Planner::notes` checks the permission for notes.
         _ if entry.is_configuration() && entry.delta.as_ref().is_some_and(has_only_notes) => Ok(()),
-        _ if entry.is_configuration() => match rows_of(slice::from_ref(entry)).permission() {
+        _ if entry.is_configuration() => match rows_of(slice::from_ref(entry)).permission(&TABLES) {
             Permission::EditPolicy => shared.permissions.check_right(caller, Needs::Editor, Some(&policy_zone())),
             _ => shared.permissions.check_right(caller, Needs::Admin, None),
         },
@@ -95,7 +96,7 @@ fn has_only_notes(delta: &ZoneDelta) -> bool {
 pub(super) fn rows_of(entries: &[HistoryEntry]) -> RowDelta {
     let mut rows = RowDelta::default();
     let deltas = entries.iter().filter(|entry| entry.is_configuration()).filter_map(|entry| entry.delta.as_ref());
-    deltas.for_each(|delta| rows.append(delta));
+    deltas.for_each(|delta| rows.append(delta, &TABLES));
     rows
 }
 
@@ -106,7 +107,7 @@ fn zones_of<K: Kind>(change: &RecordedChange, tables: &Tables, origin: fn(&str) 
     let records = of_zone.flat_map(|delta| delta.removed.iter().chain(&delta.added));
     let recorded = records.filter_map(|record| PolicyRecord::at(record.owner.as_wire())).map(PolicyRecord::row);
     let ids = recorded.chain(rows_of(&change.entries).ids(tables));
-    ids.filter(|id| id.schema().is::<K>()).filter_map(|id| origin(&id.key)).collect()
+    ids.filter(|id| id.is::<K>()).filter_map(|id| origin(&id.key)).collect()
 }
 
 /// The zones of the lists and groups in a change.
@@ -227,7 +228,7 @@ impl Planner<'_> {
         let zones = Arc::clone(&self.shared.cluster.zones.load());
         let tables = zones.state().tables();
         if let Some(name) = zones.get(zone).and_then(|present| converted_name(&before, &after_it, present, tables))
-            && !self.rows.ids(tables).iter().any(|id| id.schema().is::<LocalRecord>())
+            && !self.rows.ids(tables).iter().any(|id| id.is::<LocalRecord>())
         {
             return Err(not_undone(format_args!(
                 "{name} was converted from records of the zone imported since; change it with `grapevine local set` or \
@@ -300,7 +301,7 @@ impl Planner<'_> {
         let zones = self.shared.cluster.zones.load();
         let Some(zone) = zones.get(&policy_zone()) else { return Ok(()) };
         let now = zones.state().blocking();
-        let reversals = self.rows.clone().of_policy().inverse(zones.state().tables()).map_err(not_undone)?;
+        let reversals = self.rows.clone().of_policy(&TABLES).inverse(zones.state().tables()).map_err(not_undone)?;
         let rows = Vec::from_iter(reversals.into_iter().map(|reversal| reversal.change));
         let after = zones.state().blocking_after(&rows, revert).map_err(|error| not_undone(error.with_remedy()))?;
         if let Some(problem) =

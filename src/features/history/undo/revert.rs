@@ -1,12 +1,12 @@
 //! The inverse of one edit of records, for `undo` and `zone undo`.
 
 use super::later::drop_reverted;
-use crate::admin::{ApiError, Caller, not_undone};
+use crate::api::{ApiError, Caller, not_undone};
 use crate::cluster::blocking;
 use crate::features::history::state::HistoryFeature;
 use crate::master::rdata_to_text;
-use crate::migration::without_alias_addresses;
 use crate::node::CommandError;
+use crate::replica::migration::without_alias_addresses;
 use crate::replica::{Cause, ChangeKind, EditTerms, HistoryEntry, Stamp, UnservedRecords, keep_changed_copies};
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, RevertedEdit, Zone};
 

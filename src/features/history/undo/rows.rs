@@ -4,14 +4,15 @@ use std::collections::BTreeMap;
 
 use super::plan::Planner;
 use crate::access::ZonePrivacy;
-use crate::admin::{ApiError, not_undone};
-use crate::blocking::ListRefresh;
+use crate::api::{ApiError, not_undone};
 use crate::cluster_state::EntryChange;
 use crate::node::Part;
+use crate::policy::ListRefresh;
 use crate::replica::{Cause, ChangeKind, EditOrigin, HistoryEntry};
 use crate::secondary::{CatalogZone, MirroredZone};
 use crate::settings::SettingLog;
-use crate::tables::{DeletedZone, Irreversible, Kind, Reversal, Role, RowChange, Tables, Trouble};
+use crate::system_tables::{DeletedZone, Irreversible};
+use crate::tables::{Kind, Reversal, Role, RowChange, Tables, Trouble};
 use crate::users::User;
 use crate::validation_policy::AcceptedUpstream;
 use crate::zone::Name;
@@ -33,7 +34,7 @@ impl Planner<'_> {
             ));
         }
         self.privacy(&tables, reversals.is_empty())?;
-        if self.rows.ids(&tables).iter().any(|id| id.schema().is::<AcceptedUpstream>()) {
+        if self.rows.ids(&tables).iter().any(|id| id.is::<AcceptedUpstream>()) {
             let message = "an accepted upstream is validated again when it supplies signatures; `grapevine settings set \
                            resolver.validate true` requires them now";
             return Err(not_undone(message.to_owned()));
@@ -70,7 +71,7 @@ impl Planner<'_> {
     /// An undo never makes a zone public or private. It is refused if the change has done nothing else.
     fn privacy(&mut self, tables: &Tables, has_no_other_rows: bool) -> Result<(), ApiError> {
         let is_alone = has_no_other_rows && self.change.entries.iter().all(HistoryEntry::is_configuration);
-        for id in self.rows.ids(tables).iter().filter(|id| id.schema().is::<ZonePrivacy>()) {
+        for id in self.rows.ids(tables).iter().filter(|id| id.is::<ZonePrivacy>()) {
             let Some(row) = tables.get::<ZonePrivacy>(&id.key) else { continue };
             let (now, other) = if row.is_private { ("private", "public") } else { ("public", "private") };
             let message = format!("{0} stays {now}; `grapevine zone set {0} {other}` changes that", row.origin);
@@ -108,7 +109,7 @@ impl Planner<'_> {
 
     /// `added` has the entries that the change added to the log of settings.
     async fn settings(&mut self, added: &Tables) -> Result<(), ApiError> {
-        if added.with_trouble(Trouble::Locked).any(|id| id.schema().role == Role::Managed) {
+        if added.with_trouble(Trouble::Locked).any(|id| added.schema(id).role == Role::Managed) {
             return Err(not_undone(
                 "the setting is encrypted with a cluster key that has since been rotated; use `grapevine settings set`",
             ));

@@ -5,16 +5,17 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::Deserialize;
 
-use crate::admin::api_request::{ApiRequest, post};
-use crate::admin::{ApiError, Caller, not_undone, parse_origin};
-use crate::blocking::policy_zone;
+use crate::api::api_request::{ApiRequest, post};
+use crate::api::{ApiError, Caller, not_undone, parse_origin};
 use crate::cluster::{by, id_of, request_of, source_of, versions};
 use crate::features::history::state::{Ctx, HistoryFeature};
 use crate::inquiry::{By, EditId, FindSerial, KnownEdit};
 use crate::migration::has_old_forms;
 use crate::node::{Part, Transaction};
+use crate::policy::policy_zone;
+use crate::registry::TABLES;
+use crate::replica::CatalogRows;
 use crate::replica::{Cause, ChangeKind, EditSource, EditTerms, HistoryEntry, Hlc};
-use crate::tables::is_policy_cell;
 use crate::transaction::{CommitOptions, Edited, PartsOrigin, WarningCode};
 use crate::zone::{Change, Name, RevertedEdit, catalog_name, served_serial};
 
@@ -110,7 +111,7 @@ impl HistoryFeature {
         let entries = self.cluster.entries_of_set(key, Some(&catalog_name())).await?;
         let mut records =
             entries.iter().flat_map(|(_, entry)| &entry.delta).flat_map(|it| it.removed.iter().chain(&it.added));
-        Ok(edit.removed + edit.added == 0 || records.any(|record| is_policy_cell(record.owner.as_wire())))
+        Ok(edit.removed + edit.added == 0 || records.any(|record| TABLES.is_policy_cell(record.owner.as_wire())))
     }
 
     async fn entry_with_serial(&self, zone: &Name, serial: u32) -> Result<Option<HistoryEntry>, ApiError> {

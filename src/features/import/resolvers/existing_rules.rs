@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use super::plan::Piece;
 use super::report::Report;
 use super::rules::Scope;
-use crate::blocking::{GroupMember, RuleEffect, group_origin, policy_zone};
+use crate::blocking::RuleEffect;
 use crate::client::{ClientError, ControlClient};
 use crate::features::blocking::BlockingReport;
 use crate::features::blocking::report::POLICY_NAMES;
 use crate::features::devices::DeviceReport;
 use crate::features::history::{NamesFor, OneChange};
+use crate::policy::{GroupMember, group_origin, policy_zone};
 use crate::text::shell_word;
 use crate::zone::Name;
 

@@ -9,7 +9,7 @@ use icu_normalizer::DecomposingNormalizerBorrowed;
 use super::report::{LOCAL_FILE, OptionId, Report};
 use super::rules::{Rule, Scope};
 use super::settings::WantedSettings;
-use crate::blocking::{IMPORTED_ZONE, new_policy_zone};
+use crate::blocking::new_policy_zone;
 use crate::features::blocking::{FilterRequest, GroupRequest, ListRequest};
 use crate::features::devices::NameDevice;
 use crate::features::history::{DeclareOne, EditOne, OneChange};
@@ -17,6 +17,7 @@ use crate::features::zones::RecordVerb;
 use crate::local::{LocalRecord, check_local_record};
 use crate::master::{rdata_to_text, render};
 use crate::net::reverse_zones;
+use crate::policy::IMPORTED_ZONE;
 use crate::text::text_of;
 use crate::zone::{MAX_NAME as MAX_WIRE_NAME, Name, Zone};
 

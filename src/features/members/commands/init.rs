@@ -12,7 +12,6 @@ use ipnet::IpNet;
 use super::local_network::{free_address, private_networks};
 use super::suggestions::{Suggestion, confirm};
 use crate::account::ids_of;
-use crate::blocking::TimeZone;
 use crate::cli::{CommandFailure, ControlArgs, Exit, OrExit, ask, parse_timeout, print};
 use crate::config::{ClusterValues, Config, FIRST_SETTINGS, FIRST_USER, GOSSIP_PORT, Overrides, loopback, query_age};
 use crate::features::encryption::INVITE;
@@ -20,6 +19,7 @@ use crate::features::service_address::{allow_service, has_service};
 use crate::features::users::{ask_new_hash, page_url};
 use crate::gossip::{AddressChoice, ClusterKey, InheritedSettings, Keyring, OwnAddress, accept_invitation};
 use crate::net::network;
+use crate::policy::TimeZone;
 use crate::private_file;
 use crate::users::User;
 

@@ -5,7 +5,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use super::time_span::{ClockTimes, SpanArgs};
 use super::traffic;
-use crate::admin::ApiCall;
+use crate::api::ApiCall;
 use crate::cli::{
     CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, eprint, print, print_json, print_update, warn, wrap,
 };

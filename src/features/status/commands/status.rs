@@ -10,9 +10,9 @@ use crate::features::status::handlers::SUMMARY;
 use crate::features::users::session::SESSION;
 use crate::features::zones::commands::list;
 use crate::host::wall_ms;
+use crate::report::HeldOn;
 use crate::service_address::ServiceAddress;
 use crate::text::span;
-use crate::working_copy::HeldOn;
 
 /// The most nodes that are named as announcing an address.
 const MAX_NAMES: usize = 8;

@@ -1,10 +1,10 @@
 //! `grapevine zone approve` and `grapevine zone reject`: decide about a held file, on this node or another.
 
-use crate::admin::ApiCall;
+use crate::api::ApiCall;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, warn};
 use crate::cluster::DecisionReport;
 use crate::features::zones::decide::decision_request;
-use crate::working_copy::Decision;
+use crate::report::Decision;
 
 /// A zone with a held file; `grapevine status` lists them
 #[derive(clap::Args, Debug)]

@@ -19,7 +19,8 @@ use crate::metrics::Metrics;
 use crate::node::{Applied, Command, CommandError, Edit, Effect, Event, NoVersion, Node, NodeConfig, Ticket};
 use crate::ports::{BarrierRequest, CommandRequest, DecisionRequest, FilesHandle, VersionRequest};
 use crate::replica::{EditOrigin, EditSource, FileNote, FoundVersion, VersionName};
-use crate::working_copy::{Decision, DirectoryKind, FileRemarks, HeldFile, is_replicated, marker_of};
+use crate::report::{Decision, FileRemarks, HeldFile};
+use crate::working_copy::{DirectoryKind, is_replicated, marker_of};
 use crate::zone::{Change, Name, Zone, ZoneContent, ZoneSet};
 
 /// How long to wait for any fact.

@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::bench::{Bench, EXAMPLE, parse};
-use crate::working_copy::Decision;
+use crate::report::Decision;
 
 const MANY: usize = 30;
 

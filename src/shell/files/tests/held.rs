@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 use super::bench::{Bench, EXAMPLE, name, parse};
 use crate::files::atomic_write::tests::{BLOCKED, WAITING};
 use crate::node::CommandError;
-use crate::working_copy::Decision;
+use crate::report::Decision;
 use crate::zone::Change;
 
 fn large() -> String {

@@ -10,7 +10,7 @@ use super::bench::{Bench, EXAMPLE, name, open, parse};
 use crate::files::access::{Access, Includable, Opened};
 use crate::files::read::{FileStamp, SourceFile};
 use crate::files::rescan::{FoundIn, Rescan, ZonesWanted};
-use crate::working_copy::Decision;
+use crate::report::Decision;
 use crate::zone::ZoneSet;
 
 /// Whether the zone is served with the records of the example, and this address of `www`.

@@ -4,7 +4,7 @@ use std::fs;
 
 use super::bench::{Bench, name, parse};
 use crate::files::file_name;
-use crate::working_copy::Decision;
+use crate::report::Decision;
 use crate::zone::RecordType;
 
 const APEX: &str = "@ 60 SOA ns. root. 1 1 1 1 1\n@ 60 NS ns.\n";

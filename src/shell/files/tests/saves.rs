@@ -1,15 +1,14 @@
 //! Saves become edits.
 
-use std::assert_matches;
-use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
+use std::{assert_matches, fs};
 
 use super::super::delays::UNDERWAY;
 use super::bench::{Bench, EXAMPLE, name, parse};
 use crate::master::Marker;
-use crate::working_copy::Decision;
+use crate::report::Decision;
 use crate::zone::Change;
 
 /// The serial in the marker of a text.

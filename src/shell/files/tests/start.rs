@@ -6,7 +6,7 @@ use super::bench::{Bench, EXAMPLE, after_marker, name, open, parse};
 use crate::files::work_budget::LARGE;
 use crate::files::write_journal::Rewrite;
 use crate::master::ZoneFile;
-use crate::working_copy::Decision;
+use crate::report::Decision;
 use crate::zone::{Change, ZoneSet};
 
 #[tokio::test]

@@ -37,7 +37,7 @@ fn node_status(name: &str, members: Vec<MemberStatus>) -> NodeStatus {
         problems: Vec::new(),
         warnings: Vec::new(),
         disk_fault: None,
-        level: crate::membership::LEVEL,
+        level: crate::system_tables::LEVEL,
         health_score: 0,
         at_ms: 0,
         members,

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::{Core, DEADLINE, any_port, secrets};
-use crate::access::{CredentialId, Revocations};
+use crate::access::Revocations;
 use crate::clock::Now;
 use crate::encryption::KeySealer;
 use crate::gossip::{Driver, DriverOptions, Endpoint, Ports, SystemClock};
@@ -17,6 +17,7 @@ use crate::inquiry::{Inquiry, Reply};
 use crate::membership::MemberState;
 use crate::node::{Effect, Event, Node, NodeConfig, NodeStatus, WAITING_BYTES};
 use crate::replica::StoredState;
+use crate::tables::CredentialId;
 
 /// A node whose step with the zone files lasts until the test ends it.
 struct Slow {

@@ -4,6 +4,7 @@ use std::process::Command;
 
 use super::disk::{SCARCE, opener, small_disk_for};
 use super::*;
+use crate::registry::TABLES;
 use crate::replica::{Digest, HistoryQuery, Replica};
 use crate::store::{database, load};
 
@@ -27,7 +28,7 @@ fn format(directory: &TempDir) -> u32 {
 
 /// The digest of all zones. Equal stores have equal ones.
 pub(super) fn root(saved: StoredState) -> Digest {
-    let (replica, alarms) = Replica::load(saved);
+    let (replica, alarms) = Replica::load(saved, &TABLES);
     assert_eq!(alarms, [""; 0]);
     replica.root()
 }

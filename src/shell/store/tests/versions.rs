@@ -4,6 +4,7 @@ use std::assert_matches;
 use std::time::{Duration, Instant};
 
 use super::*;
+use crate::registry::TABLES;
 use crate::replica::{
     Author, EditMode, EditRequest, FoundVersion, HistoryQuery, MissingVersion, Replica, Unreachable, VersionName,
     find_version,
@@ -49,7 +50,7 @@ impl Node {
         for number in 0..records {
             content.add(address(&format!("h{number}"), number));
         }
-        let mut replica = Replica::load(saved).0;
+        let mut replica = Replica::load(saved, &TABLES).0;
         replica.set_history_bytes(retention.bytes);
         let mut node = Node { directory, store, replica, retention, writes: Vec::new(), versions: Vec::new() };
         let source = EditSource::new(EditOrigin::File);
@@ -102,7 +103,7 @@ impl Node {
         let (store, saved) = Store::open(self.directory.path()).expect("the store opens again");
         self.store = store;
         self.store.retain(self.retention);
-        self.replica = Replica::load(saved).0;
+        self.replica = Replica::load(saved, &TABLES).0;
         self.writes = self.replica.record_start();
         self.flush();
     }

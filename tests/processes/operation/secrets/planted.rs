@@ -209,7 +209,7 @@ impl Planted {
         let aliases = ["to-catalog", "to-policy", "flattened"].map(|label| format!("{label}.{ORIGIN}"));
         let others =
             ["paid", "paid.rpz-list.rpz", "kids.rpz-group.rpz", "games.example", "nas.lan.rpz"].map(str::to_owned);
-        let tables = Vec::from_iter(grapevine::tables::Schema::listed().map(|schema| schema.table.to_owned()));
+        let tables = Vec::from_iter(grapevine::registry::TABLES.listed().map(|schema| schema.table.to_owned()));
         [&internal[..], &aliases, &others, &tables].concat()
     }
 

@@ -137,7 +137,7 @@ fn the_golden_texts_of_tokens_and_users() {
 #[test]
 fn the_golden_places_of_old_forms_and_their_authors() {
     let mut golden = Golden::lasting("old-forms");
-    for form in crate::tables::registry::SCHEMAS.iter().filter_map(|schema| Form::of(schema.table)) {
+    for form in crate::registry::TABLES.schemas.iter().filter_map(|schema| Form::of(schema.table)) {
         let record = form.record("a text");
         assert_eq!(stored_text(&record).as_deref(), Some("a text"));
         golden.text(form.table, &format!("{} 0 {} {:?}", record.owner, record.rtype, record.rdata));

@@ -41,7 +41,8 @@ impl TableDraft {
         let tables = self.tables.clone();
         for id in tables.ids().filter(|id| tables.records(id).any(is_cell)) {
             let Some(form) = Form::of(id.table) else { continue };
-            let images = Decoded::new(id.schema(), tables.records(&id), tables.context()).images(id.schema());
+            let images =
+                Decoded::new(tables.schema(&id), tables.records(&id), tables.context()).images(tables.schema(&id));
             let texts = images.iter().flatten().map(|image| text_of(id.table, &image.fields));
             let stored =
                 texts.map(|text| if form.is_sealed { tables.sealer.seal_text(&text).expect("a key") } else { text });
@@ -59,6 +60,6 @@ impl TableDraft {
 
     /// Replaces the cells of a row by the marker of its conversion into records of the zone `rpz`.
     pub(crate) fn mark_as_converted(&mut self, id: &RowId) {
-        self.edit(&Vec::from_iter(self.tables.records(id).cloned()), &[marker(id)]);
+        self.edit(&Vec::from_iter(self.tables.records(id).cloned()), &[marker(self.tables.schema(id), &id.key)]);
     }
 }

@@ -3,10 +3,11 @@
 use std::assert_matches;
 
 use crate::access::TsigKey;
-use crate::blocking::{BlockingChange, ListPurpose, POLICY_ZONE, RuleScope, Subject, new_policy_zone};
+use crate::blocking::{BlockingChange, ListPurpose, RuleScope, Subject, new_policy_zone};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::node::tests::world::{World, ZONE, a, content, direct, name, sealer};
 use crate::node::{Applied, Command, CommandError, Declare, Event, Part, Ticket, Transaction};
+use crate::policy::POLICY_ZONE;
 use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms, Write};
 use crate::tables::RowChange;
 use crate::view::{View, ViewEdit};

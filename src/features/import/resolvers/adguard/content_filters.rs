@@ -1,10 +1,10 @@
 //! AdGuard Home's safe search and blocked services. They become content filters, which have the same source.
 
-use crate::blocking::Schedule;
 use crate::features::blocking::FilterRequest;
 use crate::features::import::resolvers::imported::Imported;
 use crate::features::import::resolvers::option_tree::OptionTree;
 use crate::features::import::resolvers::report::Report;
+use crate::policy::Schedule;
 
 const DAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 const ENGINES: [&str; 6] = ["bing", "duckduckgo", "ecosia", "google", "pixabay", "yandex"];
@@ -95,7 +95,7 @@ fn periods(pauses: &[Option<(u64, u64)>; 7]) -> Vec<Schedule> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::blocking::LocalMinute;
+    use crate::policy::LocalMinute;
 
     #[test]
     fn services_are_blocked_exactly_outside_their_pauses() {

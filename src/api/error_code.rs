@@ -3,9 +3,8 @@
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
-use crate::blocking::{BlockingRefusal, Subject};
+use crate::blocking::{BlockingRefusal, ChangeRefused, Subject};
 use crate::node::CommandError;
-use crate::tables::ChangeRefused;
 use crate::zone::Name;
 
 /// The kind of an error.

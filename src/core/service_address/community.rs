@@ -17,7 +17,7 @@ const NAMED: [(&str, u32); 4] =
 
 impl Community {
     /// Routers choose another path as soon as they have one (RFC 8326).
-    pub(super) const GRACEFUL_SHUTDOWN: Community = Community::Small(0xffff_0000);
+    pub const GRACEFUL_SHUTDOWN: Community = Community::Small(0xffff_0000);
 
     pub(super) fn parse(text: &str) -> Option<Community> {
         if let Some((_, number)) = NAMED.iter().find(|(name, _)| name.eq_ignore_ascii_case(text)) {

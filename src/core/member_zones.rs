@@ -7,10 +7,10 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::zone::MirroredZone;
-use crate::blocking::policy_zone;
 use crate::cluster_state::ClusterSnapshot;
+use crate::policy::policy_zone;
 use crate::replica::{NoteKind, catalog_notes, is_deleted};
+use crate::secondary::MirroredZone;
 use crate::zone::{Name, NameEntry, RecordType, Zone, catalog_name, rdata, wire_parent};
 
 /// The label of the property that names the next catalog of a zone (RFC 9432 §4.3.1).

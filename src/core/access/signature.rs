@@ -51,7 +51,7 @@ pub struct ResponseSigner {
 }
 
 /// Checks the signature of a message at a time in seconds since 1970.
-pub fn check(message: &[u8], access: &Access, now_s: u64) -> SignatureCheck {
+pub fn check_signature(message: &[u8], access: &Access, now_s: u64) -> SignatureCheck {
     let now = Time48::from_u64(now_s & 0xffff_ffff_ffff);
     let Ok(mut signed) = Message::from_octets(message.to_vec()) else { return SignatureCheck::Malformed };
     let id = [message[0], message[1]];
@@ -203,7 +203,7 @@ mod tests {
     fn a_signed_query_gets_a_signed_response() {
         let key = TsigKey::generate("acme.".parse().expect("a name"), None, [1; 64]);
         let (client, bytes) = signed(&key, NOW);
-        let SignatureCheck::Signed { message, mut signer } = check(&bytes, &access(&key), NOW + 100) else {
+        let SignatureCheck::Signed { message, mut signer } = check_signature(&bytes, &access(&key), NOW + 100) else {
             panic!("the signature is valid")
         };
         assert!(message.starts_with(&query().finish()), "the signature does not count any more");
@@ -213,8 +213,8 @@ mod tests {
         signer.sign(&mut response, NOW);
         let mut response = Message::from_octets(response).expect("a message");
         client.answer(&mut response, Time48::from_u64(NOW)).expect("the client accepts it");
-        assert!(matches!(check(&query().finish(), &access(&key), NOW), SignatureCheck::Unsigned));
-        assert!(matches!(check(&[1, 2, 3], &access(&key), NOW), SignatureCheck::Malformed));
+        assert!(matches!(check_signature(&query().finish(), &access(&key), NOW), SignatureCheck::Unsigned));
+        assert!(matches!(check_signature(&[1, 2, 3], &access(&key), NOW), SignatureCheck::Malformed));
     }
 
     #[test]
@@ -224,7 +224,7 @@ mod tests {
         let original = [bytes[0], bytes[1]];
         let forwarded = [!bytes[0], bytes[1]];
         bytes[..2].copy_from_slice(&forwarded);
-        let SignatureCheck::Signed { message, mut signer } = check(&bytes, &access(&key), NOW) else {
+        let SignatureCheck::Signed { message, mut signer } = check_signature(&bytes, &access(&key), NOW) else {
             panic!("the signature is valid")
         };
         assert_eq!(message[..2], original);
@@ -236,7 +236,7 @@ mod tests {
         response[..2].copy_from_slice(&original);
         let mut response = Message::from_octets(response).expect("a message");
         client.answer(&mut response, Time48::from_u64(NOW)).expect("the client accepts it");
-        let SignatureCheck::Refused { response, .. } = check(&bytes, &access(&key), NOW + 1000) else {
+        let SignatureCheck::Refused { response, .. } = check_signature(&bytes, &access(&key), NOW + 1000) else {
             panic!("BADTIME")
         };
         assert_eq!(response[..2], forwarded);
@@ -248,7 +248,9 @@ mod tests {
         let unknown = TsigKey::generate("unknown.".parse().expect("a name"), None, [3; 64]);
         for (sender, at, error) in [(&other, NOW, 16), (&unknown, NOW, 17), (&key, NOW - 1000, 18)] {
             let (_, bytes) = signed(sender, at);
-            let SignatureCheck::Refused { response, key: named, is_known } = check(&bytes, &access(&key), NOW) else {
+            let SignatureCheck::Refused { response, key: named, is_known } =
+                check_signature(&bytes, &access(&key), NOW)
+            else {
                 panic!("error {error}")
             };
             assert_eq!((named.as_ref(), is_known), (Some(&sender.name), error != 17));
@@ -260,7 +262,7 @@ mod tests {
         }
         let (_, bytes) = signed(&key, NOW);
         for length in 0..bytes.len() {
-            let _ = check(&bytes[..length], &access(&key), NOW);
+            let _ = check_signature(&bytes[..length], &access(&key), NOW);
         }
     }
 }

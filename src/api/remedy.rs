@@ -1,10 +1,10 @@
 //! The commands that resolve the errors of the core. The core states the fact, and does not know the command line.
 
-use crate::blocking::BlockingRefusal;
+use crate::blocking::{BlockingRefusal, ChangeRefused};
 use crate::encryption::LockedUrl;
 use crate::node::CommandError;
 use crate::replica::DropRefused;
-use crate::tables::{ChangeRefused, TableError};
+use crate::tables::TableError;
 use crate::view::ViewRefusal;
 
 /// An error of the core for which a command may help.

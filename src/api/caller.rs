@@ -13,10 +13,9 @@ use super::error::ApiError;
 use super::needs::Needs;
 use crate::access::NotCovered;
 use crate::account;
-use crate::blocking::policy_zone;
-use crate::cluster::LogEntry;
 use crate::cluster_state::{ClusterSnapshot, ZoneKind, ZoneOperation};
 use crate::host::random;
+use crate::policy::policy_zone;
 use crate::ports::CredentialCheck;
 use crate::tables::Permission;
 use crate::users::{RecordsScope, TokenScope, User, UserScope};
@@ -89,7 +88,7 @@ impl RecordAccess {
 
 impl Caller {
     /// A client with this name.
-    pub(super) fn named(name: &str) -> Caller {
+    pub(crate) fn named(name: &str) -> Caller {
         Caller { name: name.into(), is_admin: true, ..Caller::default() }
     }
 
@@ -104,17 +103,17 @@ impl Caller {
     }
 
     /// A client at this address, before its request is authenticated.
-    pub(super) fn at(address: IpAddr) -> Caller {
+    pub(crate) fn at(address: IpAddr) -> Caller {
         Caller { address: Some(address), ..Caller::public_reader() }
     }
 
     /// Sets whether others could eavesdrop.
-    pub(super) fn exposed(self, is_exposed: bool) -> Caller {
+    pub(crate) fn exposed(self, is_exposed: bool) -> Caller {
         Caller { is_exposed, ..self }
     }
 
     /// Sets whether the client has public read access.
-    pub(super) fn reading(self, reads: bool) -> Caller {
+    pub(crate) fn reading(self, reads: bool) -> Caller {
         Caller { reads, ..self }
     }
 
@@ -132,12 +131,12 @@ impl Caller {
     }
 
     /// Attaches its session.
-    pub(super) fn with_session(self, login_ms: u64, has_old_session: bool) -> Caller {
+    pub(crate) fn with_session(self, login_ms: u64, has_old_session: bool) -> Caller {
         Caller { has_old_session, login_ms: Some(login_ms), ..self }
     }
 
     /// Attaches the check of its token or session.
-    pub(super) fn with_credential(self, credential: CredentialCheck) -> Caller {
+    pub(crate) fn with_credential(self, credential: CredentialCheck) -> Caller {
         Caller { credential, ..self }
     }
 
@@ -208,7 +207,7 @@ impl Caller {
     }
 
     /// Authenticates the client with a token.
-    pub(super) fn with_token(&self, name: &str, scope: &TokenScope) -> Caller {
+    pub(crate) fn with_token(&self, name: &str, scope: &TokenScope) -> Caller {
         let records = match scope {
             TokenScope::Records(scope) => Some(Arc::new(RecordAccess { token: name.to_owned(), scope: scope.clone() })),
             _ => None,
@@ -263,7 +262,7 @@ impl Caller {
     }
 
     /// The user of a process, as the kernel knows it.
-    pub(super) fn of(peer: Option<&UCred>) -> Caller {
+    pub(crate) fn of(peer: Option<&UCred>) -> Caller {
         Caller::named(&peer.map_or_default(|peer| account::name_of(peer.uid())))
     }
 
@@ -315,17 +314,6 @@ impl Caller {
         let is_private = || !zone.has_view() && zones.state().private().contains(zone);
         let named = self.records.as_ref().map(|rights| rights.scope.zones());
         named.is_some_and(|named| named.contains(zone) || named.is_empty() && is_private())
-    }
-
-    /// A change of a zone as the client may see it.
-    pub(crate) fn shown(&self, zones: &ClusterSnapshot, zone: &Name, mut change: LogEntry) -> LogEntry {
-        if !self.may_read(zones, zone) {
-            change.more_changes += change.changes.len() as u64;
-            (change.changes, change.rows, change.rules) = Default::default();
-            change.by.iter_mut().for_each(|by| by.note.clear());
-        }
-        change.rows.retain(|row| row.read_by.is_some_and(|permission| self.has(permission)));
-        change
     }
 }
 

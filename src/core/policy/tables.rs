@@ -62,9 +62,9 @@ impl Kind for Subscription {
 
     fn check(&self) -> Result<(), InvalidRow> {
         if !self.is_for_all && self.groups.is_empty() {
-            return Err(InvalidRow::ListWithoutGroup(self.name.clone()));
+            return Err(InvalidRow::because(format!("the list {} has no group", self.name)));
         }
-        Ok(check_short_name(&self.name)?)
+        check_short_name(&self.name).map_err(InvalidRow::because)
     }
 }
 
@@ -170,7 +170,7 @@ impl Kind for Group {
     }
 
     fn check(&self) -> Result<(), InvalidRow> {
-        Ok(check_short_name(&self.name)?)
+        check_short_name(&self.name).map_err(InvalidRow::because)
     }
 }
 
@@ -205,6 +205,6 @@ impl Kind for Pause {
     fn check(&self) -> Result<(), InvalidRow> {
         /// The first second of the year 10000, which RFC 3339 cannot express.
         const NEVER_S: u64 = 253_402_300_800;
-        if self.until_s < NEVER_S { Ok(()) } else { Err(InvalidRow::EndlessPause) }
+        if self.until_s < NEVER_S { Ok(()) } else { Err(InvalidRow::because("the pause does not end")) }
     }
 }

@@ -8,10 +8,11 @@ use serde_json::json;
 
 use super::error_code::ErrorCode;
 use super::remedy::Remedy;
+use crate::blocking::ChangeRefused;
 use crate::cluster_state::ClusterSnapshot;
 use crate::node::CommandError;
 use crate::replica::HistoryError;
-use crate::tables::{ChangeRefused, TableError};
+use crate::tables::TableError;
 use crate::zone::Name;
 
 /// The error of every release for a route that it does not have. Clients recognise it, so it must not change.
@@ -180,7 +181,7 @@ impl IntoResponse for ApiError {
 }
 
 /// Reduces an error to its message, as the PowerDNS API has it.
-pub(super) async fn without_code(response: Response) -> Response {
+pub(crate) async fn without_code(response: Response) -> Response {
     match response.extensions().get::<ErrorBody>() {
         Some(body) => (response.status(), Json(json!({ "error": body.error }))).into_response(),
         None => response,

@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::cell::is_cell;
-use super::draft::{RowChange, TableDraft, TableError};
-use super::kind::Kind;
-use super::store::{RowId, Tables};
 use crate::settings::{ClusterSetting, ListEdit, Setting, SettingChange, elements};
+use crate::tables::cell::is_cell;
+use crate::tables::kind::Kind;
+use crate::tables::{RowChange, RowId, TableDraft, TableError, Tables};
 
 /// The log keeps this many changes, and the last one of each setting.
 const MAX_CHANGES: usize = 200;
@@ -61,7 +60,7 @@ impl TableDraft {
             size += entry.removed.len() + entry.added.len();
             if !seen.insert(&entry.change.key) && (count >= MAX_CHANGES || size > MAX_ELEMENTS) {
                 // An old form also holds the value.
-                let id = RowId { table: SettingChange::TABLE, key: entry.key() };
+                let id = RowId::of::<SettingChange>(&entry.key());
                 self.edit(&Vec::from_iter(tables.records(&id).filter(|record| is_cell(record)).cloned()), &[]);
             }
         }

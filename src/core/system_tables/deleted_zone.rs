@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::replica::MissedChange;
 use crate::tables::{Field, Kind, Role, Tables};
 use crate::zone::{Change, Name, Record, RecordKey, RecordType};
 
@@ -48,39 +49,6 @@ pub enum Recreation {
     Deployment,
     /// A saved file makes a new zone, which gets no kept edits.
     File,
-}
-
-/// A change of a zone that its deletion had not seen.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-pub enum MissedChange {
-    /// A record was removed.
-    Remove(RecordKey),
-    /// A record was added.
-    Add(Record),
-    /// An RRset got another TTL.
-    Ttl(Name, RecordType, u32),
-}
-
-impl MissedChange {
-    /// Whether the change fits a cell, which has up to four characters for each byte of rdata.
-    pub fn fits(&self) -> bool {
-        match self {
-            MissedChange::Remove(RecordKey { rdata, .. }) | MissedChange::Add(Record { rdata, .. }) => {
-                rdata.as_wire().len() <= 15_000
-            }
-            MissedChange::Ttl(..) => true,
-        }
-    }
-}
-
-impl From<MissedChange> for Change {
-    fn from(change: MissedChange) -> Change {
-        match change {
-            MissedChange::Remove(key) => Change::Remove(key),
-            MissedChange::Add(record) => Change::Add(record),
-            MissedChange::Ttl(owner, rtype, ttl) => Change::Ttl { owner, rtype, ttl },
-        }
-    }
 }
 
 impl DeletedZone {

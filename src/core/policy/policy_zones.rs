@@ -41,12 +41,12 @@ pub fn special_label<'o>(owner: &'o [u8], origin: &Name) -> Option<(&'o [u8], &'
 }
 
 /// The owner of the records with a one-byte hash below a special label. `None` if the zone's name is too long.
-pub(super) fn hashed_owner(hash: u8, label: &str, origin: &Name) -> Option<Name> {
+pub(crate) fn hashed_owner(hash: u8, label: &str, origin: &Name) -> Option<Name> {
     format!("{hash:02x}.{label}.{origin}").parse().ok()
 }
 
 /// The TXT records of all such owners.
-pub(super) fn hashed_texts<'z>(zone: &'z Zone, label: &str, origin: &Name) -> impl Iterator<Item = &'z [u8]> {
+pub(crate) fn hashed_texts<'z>(zone: &'z Zone, label: &str, origin: &Name) -> impl Iterator<Item = &'z [u8]> {
     // Without the common parent, none of the owners exists.
     let has_any = special_owner(label, origin).is_some_and(|parent| zone.get(parent.as_wire()).is_some());
     let hashes = has_any.then_some(0..=u8::MAX).into_iter().flatten();
@@ -54,12 +54,12 @@ pub(super) fn hashed_texts<'z>(zone: &'z Zone, label: &str, origin: &Name) -> im
 }
 
 /// The TXT records of a name.
-pub(super) fn texts_at(zone: &Zone, owner: Option<Name>) -> impl Iterator<Item = &[u8]> {
+pub(crate) fn texts_at(zone: &Zone, owner: Option<Name>) -> impl Iterator<Item = &[u8]> {
     let entry = owner.and_then(|owner| zone.get(owner.as_wire()));
     entry.and_then(|entry| entry.get(RecordType::TXT)).into_iter().flat_map(|texts| texts.rdatas())
 }
 
-pub(super) fn special_owner(label: &str, list: &Name) -> Option<Name> {
+pub(crate) fn special_owner(label: &str, list: &Name) -> Option<Name> {
     format!("{label}.{list}").parse().ok()
 }
 

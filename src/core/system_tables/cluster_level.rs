@@ -1,4 +1,4 @@
-//! The stored cluster level. See [`crate::membership::LEVEL`].
+//! The stored cluster level. See [`super::levels::LEVEL`].
 
 use serde::{Deserialize, Serialize};
 

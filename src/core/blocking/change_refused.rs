@@ -1,8 +1,8 @@
 //! The reasons why a change of the configuration is refused.
 
-use super::draft::TableError;
 use crate::blocking::BlockingRefusal;
 use crate::local::LocalRefusal;
+use crate::tables::TableError;
 use crate::view::ViewRefusal;
 use crate::zone::Name;
 

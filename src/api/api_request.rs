@@ -17,18 +17,18 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(40);
 const PART: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'-').remove(b'_');
 
 /// Generates the schema of a type, and collects those of the types in it.
-pub(super) type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
+pub(crate) type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
 
 /// One request: `B` is its body and `A` its response, both as JSON.
 #[derive(Debug)]
 pub struct ApiRequest<B, A> {
-    pub(super) method: Method,
+    pub(crate) method: Method,
     /// Each segment in braces is a path parameter.
-    pub(super) path: &'static str,
-    pub(super) summary: &'static str,
+    pub(crate) path: &'static str,
+    pub(crate) summary: &'static str,
     /// `None` if it has no body.
-    pub(super) body: Option<SchemaOf>,
-    pub(super) answer: SchemaOf,
+    pub(crate) body: Option<SchemaOf>,
+    pub(crate) answer: SchemaOf,
     longer: Duration,
     types: PhantomData<fn(B) -> A>,
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::*;
+use crate::registry::TABLES;
 use crate::replica::{Catalog, IncarnationId, ListedZone, catalog_genesis, change_catalog_notes};
 use crate::tables::{Author, RowChange, TableDraft, Tables};
 use crate::zone::{Change, Rdata, Record, Soa, ZoneContent, ZoneSet};
@@ -39,7 +40,7 @@ fn catalog(origin: &str, zones: &[(&str, &str, Option<&str>)]) -> Zone {
 /// The published zones of a cluster that consumes the catalogs `old.` and `new.`, and serves the zone as one that came
 /// from a primary. `taken` are the notes about zones in several catalogs.
 fn published(catalogs: [&Zone; 2], taken: &[String]) -> ClusterSnapshot {
-    let mut draft = TableDraft::new(Tables::default(), Author::default());
+    let mut draft = TableDraft::new(Tables::new(&TABLES, Default::default()), Author::default());
     for mirror in ["new. 192.0.2.2:53 catalog", "old. 192.0.2.1:53 catalog"] {
         draft.change(&RowChange::put(&mirror.parse::<MirroredZone>().expect("a zone"))).expect("a valid row");
     }

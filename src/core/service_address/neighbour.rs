@@ -8,7 +8,6 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use super::community::Community;
-use super::path_watch::BfdTimers;
 
 /// With more communities, an UPDATE could become too long.
 const MAX_COMMUNITIES: usize = 64;
@@ -294,6 +293,21 @@ impl Display for Neighbour {
             write!(f, " bfd-interval {interval_ms}ms bfd-multiplier {multiplier}")?;
         }
         self.communities.iter().try_for_each(|community| write!(f, " community {community}"))
+    }
+}
+
+/// The BFD timers of this node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct BfdTimers {
+    /// The time between packets, in both directions.
+    pub interval_ms: u32,
+    /// The router declares the session down after this many intervals without a packet.
+    pub multiplier: u8,
+}
+
+impl Default for BfdTimers {
+    fn default() -> BfdTimers {
+        BfdTimers { interval_ms: 200, multiplier: 3 }
     }
 }
 
