@@ -1,7 +1,4 @@
-//! Records the commit in release builds, orders their functions, and makes the debug program start faster.
-
-use std::path::Path;
-use std::process::Command;
+//! Orders the functions of release builds, and makes the debug program start faster.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
@@ -12,10 +9,6 @@ fn main() {
     }
     if is("PROFILE", "release") && is("CARGO_CFG_TARGET_OS", "linux") && has_default_linker() {
         order_functions();
-    }
-    // Each commit would rebuild a debug program. An unpacked archive can lie inside another repository.
-    if is("PROFILE", "release") && Path::new(".git").exists() {
-        record_commit();
     }
 }
 
@@ -30,19 +23,4 @@ fn order_functions() {
     let script = std::path::absolute("packaging/function-order.ld").expect("the package's directory exists");
     println!("cargo::rerun-if-changed={}", script.display());
     println!("cargo::rustc-link-arg-bins=-T{}", script.display());
-}
-
-/// Passes the commit to `grapevine version`.
-fn record_commit() {
-    if let Some(commit) = git(&["rev-parse", "--short=8", "HEAD"]) {
-        println!("cargo::rustc-env=GRAPEVINE_COMMIT={commit}");
-    }
-    if let Some(reflog) = git(&["rev-parse", "--git-path", "logs/HEAD"]).filter(|path| Path::new(path).exists()) {
-        println!("cargo::rerun-if-changed={reflog}");
-    }
-}
-
-fn git(args: &[&str]) -> Option<String> {
-    let output = Command::new("git").args(args).output().ok().filter(|output| output.status.success())?;
-    Some(String::from_utf8(output.stdout).ok()?.trim().to_owned())
 }

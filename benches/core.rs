@@ -4,8 +4,10 @@ use std::hint::black_box;
 use std::sync::Arc;
 
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
-use grapevine::replica::{ActorId, Batch, EditMode, EditOrigin, EditRequest, EditSource, Hlc, ZoneReplica, ZoneState};
-use grapevine::zone::{Change, Rdata, Record, RecordType, Zone};
+use grapevine_dns::zone::{Change, Rdata, Record, RecordType, Zone};
+use grapevine_replication::{
+    ActorId, Batch, EditMode, EditOrigin, EditRequest, EditSource, Hlc, ZoneReplica, ZoneState,
+};
 
 mod questions;
 

@@ -15,11 +15,11 @@ use std::sync::Arc;
 
 mod questions;
 
-use grapevine::cluster_state::{ClusterSnapshot, EntryChange, EntryDraft};
-use grapevine::dnssec::Signer;
-use grapevine::tables::Author;
-use grapevine::view::{View, ViewEdit, ViewZones};
-use grapevine::zone::{Change, Soa, Zone, ZoneContent, ZoneSet, catalog_name};
+use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange, EntryDraft};
+use grapevine_configuration::dnssec::Signer;
+use grapevine_configuration::tables::Author;
+use grapevine_configuration::view::{View, ViewEdit, ViewZones};
+use grapevine_dns::zone::{Change, Soa, Zone, ZoneContent, ZoneSet, catalog_name};
 
 const TABLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/benches/instructions.txt");
 const HEAD: &str = "# Instructions of one answer by kind of question. See instructions.rs.\n";

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{anyhow, bail};
-use grapevine::master::ZoneFile;
-use grapevine::ports::Published;
-use grapevine::serve::SnapshotHandler;
-use grapevine::zone::ZoneSet;
+use grapevine_dns::master::ZoneFile;
+use grapevine_dns::zone::ZoneSet;
+use grapevine_io::ports::Published;
+use grapevine_io::serve::SnapshotHandler;
 use tokio::net::{TcpListener, UdpSocket};
 
 #[tokio::main]

@@ -7,6 +7,6 @@ use std::process::ExitCode;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    grapevine::daemon::defer_huge_pages();
-    grapevine::program::run(std::env::args_os().collect::<Vec<_>>()).into()
+    grapevine_daemon::defer_huge_pages();
+    grapevine_daemon::program::run(std::env::args_os().collect::<Vec<_>>()).into()
 }

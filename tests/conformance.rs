@@ -11,10 +11,10 @@ use std::io::{BufRead, BufReader};
 use std::sync::Arc;
 
 use flate2::read::GzDecoder;
-use grapevine::answer::{Context, Outcome, Server, Transport, answer};
-use grapevine::ports::Published;
-use grapevine::serve::SnapshotHandler;
-use grapevine::zone::{Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneSet};
+use grapevine_answering::answer::{Context, Outcome, Server, Transport, answer};
+use grapevine_dns::zone::{Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneSet};
+use grapevine_io::ports::Published;
+use grapevine_io::serve::SnapshotHandler;
 use serde::Deserialize;
 
 const DATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../shared/conformance/ferret-sample.jsonl.gz");

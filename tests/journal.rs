@@ -8,11 +8,11 @@ use std::collections::VecDeque;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use grapevine::clock::Now;
-use grapevine::node::{Command, DirectEdit, Edit, Effect, Event, Node, NodeConfig, Ticket, WAITING_BYTES};
-use grapevine::replica::{EditOrigin, EditSource, EditTerms, StoredState};
-use grapevine::store::{Retention, Store};
-use grapevine::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent};
+use grapevine_dns::clock::Now;
+use grapevine_dns::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent};
+use grapevine_io::store::{Retention, Store};
+use grapevine_node::node::{Command, DirectEdit, Edit, Effect, Event, Node, NodeConfig, Ticket, WAITING_BYTES};
+use grapevine_replication::{EditOrigin, EditSource, EditTerms, StoredState};
 
 /// The number of edits in a normal run: twice the most that the journal contains before a checkpoint.
 const EDITS: u64 = 12_000;
@@ -53,7 +53,7 @@ fn node(saved: StoredState, clock: Duration) -> Node {
         name: "ns1".to_owned(),
         cluster: "test".to_owned(),
         gossip: "127.0.0.1:7946".parse().expect("an address"),
-        id: grapevine::membership::process_id(1),
+        id: grapevine_membership::swim::process_id(1),
         seeds: Vec::new(),
         joins: false,
         settings: Default::default(),

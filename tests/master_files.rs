@@ -7,8 +7,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use grapevine::master::{Diagnostic, Level, ZoneFile, render};
-use grapevine::zone::{Name, Zone};
+use grapevine_dns::master::{Diagnostic, Level, ZoneFile, render};
+use grapevine_dns::zone::{Name, Zone};
 
 fn data(directory: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/master").join(directory)

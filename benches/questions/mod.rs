@@ -5,10 +5,10 @@ use std::fmt::Write as _;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
-use grapevine::answer::{Context, Outcome, Server, Transport, answer};
-use grapevine::cluster_state::ClusterSnapshot;
-use grapevine::master::ZoneFile;
-use grapevine::zone::{Name, ZoneSet};
+use grapevine_answering::answer::{Context, Outcome, Server, Transport, answer};
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_dns::master::ZoneFile;
+use grapevine_dns::zone::{Name, ZoneSet};
 
 /// The name of each kind of question, and its qname. All ask for an address.
 pub(crate) const QUESTIONS: [(&str, &str); 5] = [

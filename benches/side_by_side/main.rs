@@ -24,7 +24,7 @@ mod samples;
 mod servers;
 mod summary;
 #[expect(dead_code, reason = "Grapevine's own system calls, of which not all are needed here")]
-#[path = "../../src/shell/serve/sys.rs"]
+#[path = "../../src/io/serve/sys.rs"]
 mod sys;
 mod zones;
 

@@ -1,8 +1,7 @@
 //! The CPU time and the memory of a server's processes, from the kernel.
 
-use std::fs;
-use std::io;
 use std::ops::Sub;
+use std::{fs, io};
 
 /// Clock ticks per second in /proc: 100 on Linux, whatever the kernel's own clock (USER_HZ, proc(5)).
 const TICKS_PER_SECOND: f64 = 100.0;

@@ -2,9 +2,9 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use crate::config::Config;
-use crate::gossip::OwnAddress;
-use crate::late_address;
+use grapevine_control::config::Config;
+use grapevine_io::gossip::OwnAddress;
+use grapevine_io::late_address;
 
 /// The addresses of the node's sockets. An interface can come up after the node.
 #[derive(Debug, Default)]

@@ -5,27 +5,27 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use futures_util::FutureExt;
+use grapevine_control::admin::{self, ControlSocket, HttpOptions};
+use grapevine_control::cluster::Cluster;
+use grapevine_control::config::{Config, GOSSIP_PORT};
+use grapevine_failover::address_holder::AddressPermission;
+use grapevine_features::blocking::lists::inherited_files::{InheritedFiles, inherited_files};
+use grapevine_features::encryption::load_keys;
+use grapevine_features::service_address::GossipPort;
+use grapevine_io::gossip::{Locator, LocatorSettings, Network, Sealer, Secrets};
+use grapevine_io::metrics::Metrics;
+use grapevine_io::ports::Published;
+use grapevine_io::query_store::QueryStore;
+use grapevine_io::store::{Store, Writer};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use super::instance::{Instance, InstanceOptions};
-use super::log::LogLevel;
-use super::start::{Running, await_first_zones};
-use super::supervisor::{Signals, Supervisor, listen_to_signals};
-use super::{dns, first_settings, service_manager, store};
-use crate::address_holder::AddressPermission;
-use crate::admin::{self, ControlSocket, HttpOptions};
-use crate::cluster::Cluster;
-use crate::config::{Config, GOSSIP_PORT};
-use crate::features::blocking::lists::inherited_files::{InheritedFiles, inherited_files};
-use crate::features::encryption::load_keys;
-use crate::features::service_address::GossipPort;
-use crate::gossip::{Locator, LocatorSettings, Network, Sealer, Secrets};
-use crate::metrics::Metrics;
-use crate::ports::Published;
-use crate::query_store::QueryStore;
-use crate::store::{Store, Writer};
+use crate::instance::{Instance, InstanceOptions};
+use crate::log::LogLevel;
+use crate::start::{Running, await_first_zones};
+use crate::supervisor::{Signals, Supervisor, listen_to_signals};
+use crate::{dns, first_settings, service_manager, store};
 
 /// The address that identifies a node without a gossip port as a member.
 const STANDALONE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), GOSSIP_PORT);

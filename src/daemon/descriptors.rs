@@ -5,11 +5,10 @@
 
 use std::collections::HashSet;
 
+use grapevine_control::config::Config;
+use grapevine_io::admission::MAX_CLOSING;
+use grapevine_io::resolver::UPSTREAM_SOCKETS;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-
-use crate::admission::MAX_CLOSING;
-use crate::config::Config;
-use crate::resolver::UPSTREAM_SOCKETS;
 
 /// The descriptors for the store, zone files, logs and the runtimes.
 const OWN: usize = 48;

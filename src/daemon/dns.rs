@@ -2,21 +2,21 @@
 
 use std::sync::Arc;
 
+use grapevine_answering::answer::{Policies, Resolves, Server};
+use grapevine_configuration::local::LocalSettings;
+use grapevine_control::cluster::{Cluster, Parts};
+use grapevine_control::config::Config;
+use grapevine_features::devices::KnownDevices;
+use grapevine_features::secondary::NotifiedZones;
+use grapevine_io::ports::StatusHandle;
+use grapevine_io::resolver::{ResolverSettings, ResolverSlot};
+use grapevine_io::serve::{
+    CookieRoots, LaterListeners, Listener, LiveSettings, ServeConfig, ServedVersions, TcpLimits, Updates,
+};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
-use super::descriptors::DescriptorShares;
-use crate::answer::{Policies, Resolves, Server};
-use crate::cluster::{Cluster, Parts};
-use crate::config::Config;
-use crate::features::devices::KnownDevices;
-use crate::features::secondary::NotifiedZones;
-use crate::local::LocalSettings;
-use crate::ports::StatusHandle;
-use crate::resolver::{ResolverSettings, ResolverSlot};
-use crate::serve::{
-    CookieRoots, LaterListeners, Listener, LiveSettings, ServeConfig, ServedVersions, TcpLimits, Updates,
-};
+use crate::descriptors::DescriptorShares;
 
 /// The most NOTIFY messages of primaries that wait.
 const MAX_NOTIFIED: usize = 1024;

@@ -5,25 +5,25 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
+use grapevine_control::admin::DirectApi;
+use grapevine_control::config::{Config, Overrides};
+use grapevine_failover::address_holder::AddressPermission;
+use grapevine_features::blocking::lists::inherited_files::InheritedFiles;
+use grapevine_features::encryption::load_keys;
+use grapevine_features::service_address::GossipPort;
+use grapevine_io::gossip::{LocatorSettings, Network, Secrets};
+use grapevine_io::metrics::Metrics;
+use grapevine_io::serve::LiveSettings;
+use grapevine_io::store::KnownCluster;
+use grapevine_node::node::Effect;
+use grapevine_replication::StoredState;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
-use super::instance::{Instance, InstanceOptions};
-use super::start::{NodePorts, Running, await_first_zones};
-use super::supervisor::{Signal, Supervisor};
-use crate::address_holder::AddressPermission;
-use crate::admin::DirectApi;
-use crate::config::{Config, Overrides};
-use crate::features::blocking::lists::inherited_files::InheritedFiles;
-use crate::features::encryption::load_keys;
-use crate::features::service_address::GossipPort;
-use crate::gossip::{LocatorSettings, Network, Secrets};
-use crate::metrics::Metrics;
-use crate::node::Effect;
-use crate::replica::StoredState;
-use crate::serve::LiveSettings;
-use crate::store::KnownCluster;
+use crate::instance::{Instance, InstanceOptions};
+use crate::start::{NodePorts, Running, await_first_zones};
+use crate::supervisor::{Signal, Supervisor};
 
 /// A running node with all features and jobs, and without sockets.
 pub struct EmbeddedNode {

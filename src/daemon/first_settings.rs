@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
+use grapevine_configuration::encryption::without_secrets;
+use grapevine_control::client::{ClientError, ControlClient};
+use grapevine_control::config::{Config, FIRST_SETTINGS, FIRST_USER};
+use grapevine_features::settings::{CHANGE_SETTING, ChangeSetting, SETTINGS_LOG};
+use grapevine_features::users::{ADD_USER, SetUser};
+use grapevine_io::private_file;
 use tokio::time::{sleep, timeout};
-
-use crate::client::{ClientError, ControlClient};
-use crate::config::{Config, FIRST_SETTINGS, FIRST_USER};
-use crate::encryption::without_secrets;
-use crate::features::settings::{CHANGE_SETTING, ChangeSetting, SETTINGS_LOG};
-use crate::features::users::{ADD_USER, SetUser};
-use crate::private_file;
 
 /// How soon the node is asked again while it starts.
 const AGAIN: Duration = Duration::from_millis(200);

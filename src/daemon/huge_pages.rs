@@ -9,13 +9,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use grapevine_control::config::Config;
+use grapevine_io::host::spawn_blocking;
+use grapevine_io::ports::Published;
+use grapevine_io::store::Store;
 use rustix::thread::{disable_transparent_huge_pages, transparent_huge_pages_are_disabled};
 use tokio::time::sleep;
-
-use crate::config::Config;
-use crate::host::spawn_blocking;
-use crate::ports::Published;
-use crate::store::Store;
 
 /// Huge pages are enabled for zones with this many records in all. A packed list has few.
 const MIN_RECORDS: usize = 400_000;

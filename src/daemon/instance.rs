@@ -3,35 +3,35 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use grapevine_configuration::dnssec::Signer;
+use grapevine_configuration::encryption::KeySealer;
+use grapevine_control::admin::{Logins, WebCertificates};
+use grapevine_control::cluster::{ClusterKeys, Parts, Process, ServedZones};
+use grapevine_control::config::Config;
+use grapevine_features::checks::ProbeSockets;
+use grapevine_features::devices::KnownDevices;
+use grapevine_features::dnssec::signed_zones;
+use grapevine_features::encryption::NodeKeys;
+use grapevine_features::resolver::start_validation;
+use grapevine_features::settings::SharedSettings;
+use grapevine_io::gossip::{OwnAddress, Secrets, SystemClock};
+use grapevine_io::host::{random, send_from, wall_ms};
+use grapevine_io::metrics::Metrics;
+use grapevine_io::ports::{HistoryRequest, Published};
+use grapevine_io::query_store::QueryStore;
+use grapevine_io::resolver::{OwnerRequest, QueryOwners, ResolverSlot};
+use grapevine_io::secret_files::SecretFiles;
+use grapevine_io::serve::{CookieRoots, ServeConfig, ServedVersions, Servers};
+use grapevine_io::store::KnownCluster;
+use grapevine_membership::swim::{Settings, process_id};
+use grapevine_node::node::{Node, NodeConfig, WAITING_BYTES};
+use grapevine_replication::{FileNote, StoredState};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
-use super::descriptors::{self, DescriptorShares};
-use super::dns::{self, ServerParts};
-use super::settings::{SettingsInUse, ValuesToUse};
-use crate::admin::{Logins, WebCertificates};
-use crate::cluster::{ClusterKeys, Parts, Process, ServedZones};
-use crate::config::Config;
-use crate::dnssec::Signer;
-use crate::encryption::KeySealer;
-use crate::features::checks::ProbeSockets;
-use crate::features::devices::KnownDevices;
-use crate::features::dnssec::signed_zones;
-use crate::features::encryption::NodeKeys;
-use crate::features::resolver::start_validation;
-use crate::features::settings::SharedSettings;
-use crate::gossip::{OwnAddress, Secrets, SystemClock};
-use crate::host::{random, send_from, wall_ms};
-use crate::membership::{Settings, process_id};
-use crate::metrics::Metrics;
-use crate::node::{Node, NodeConfig, WAITING_BYTES};
-use crate::ports::{HistoryRequest, Published};
-use crate::query_store::QueryStore;
-use crate::replica::{FileNote, StoredState};
-use crate::resolver::{OwnerRequest, QueryOwners, ResolverSlot};
-use crate::secret_files::SecretFiles;
-use crate::serve::{CookieRoots, ServeConfig, ServedVersions, Servers};
-use crate::store::KnownCluster;
+use crate::descriptors::{self, DescriptorShares};
+use crate::dns::{self, ServerParts};
+use crate::settings::{SettingsInUse, ValuesToUse};
 
 /// The most queries about other zones that wait to be passed to their owners. This node asks the upstreams about
 /// further ones itself.

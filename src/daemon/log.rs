@@ -6,17 +6,17 @@ use std::io::{self, IsTerminal, Write};
 use std::sync::Arc;
 
 use anyhow::{Context, anyhow};
+use grapevine_control::config::{LogConfig, LogFormat};
 use tracing::{Level, Metadata};
-use tracing_subscriber::fmt::MakeWriter;
+use tracing_subscriber::fmt::{self, MakeWriter};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
-use tracing_subscriber::{EnvFilter, Layer, Registry, fmt, reload};
+use tracing_subscriber::{EnvFilter, Layer, Registry, reload};
 
 use self::lines::Lines;
-use crate::config::{LogConfig, LogFormat};
 
 /// The module that logs queries.
-const QUERY_LOG: &str = "grapevine_shell::serve::query_log";
+const QUERY_LOG: &str = "grapevine_io::serve::query_log";
 
 /// A handle to change the level.
 pub(super) struct LogLevel(reload::Handle<EnvFilter, Registry>);
@@ -103,8 +103,8 @@ impl Write for Line<'_> {
     }
 }
 
-/// The crates of the program. In the log, all their modules belong to `grapevine`.
-const CRATES: [&str; 3] = ["grapevine", "grapevine_core", "grapevine_shell"];
+/// The crates whose modules a filter names directly, as in `grapevine::gossip`.
+const CRATES: [&str; 8] = ["answering", "configuration", "control", "dns", "failover", "io", "membership", "node"];
 
 fn filter(level: &str) -> anyhow::Result<EnvFilter> {
     let level = for_crates(level);
@@ -113,10 +113,12 @@ fn filter(level: &str) -> anyhow::Result<EnvFilter> {
     EnvFilter::try_new(format!("hickory_server=warn,{level},{QUERY_LOG}=info")).context("the log level")
 }
 
-/// A level with each filter by module for all crates.
+/// A level in which each filter by module applies to the crate with that name, and to that module of the other crates.
 fn for_crates(level: &str) -> String {
     let of_crates = |part: &str| match part.trim().strip_prefix("grapevine::") {
-        Some(module) => CRATES.map(|name| format!("{name}::{module}")).join(","),
+        Some(module) => {
+            format!("grapevine_{module},{}", CRATES.map(|name| format!("grapevine_{name}::{module}")).join(","))
+        }
         None => part.to_owned(),
     };
     level.split(',').map(of_crates).collect::<Vec<String>>().join(",")
@@ -128,10 +130,15 @@ mod tests {
 
     #[test]
     fn a_filter_by_module_finds_it_in_every_crate() {
-        let expected = "info,grapevine::gossip=debug,grapevine_core::gossip=debug,grapevine_shell::gossip=debug";
-        assert_eq!(for_crates("info,grapevine::gossip=debug"), expected);
+        for (module, of_type) in [
+            ("serve", std::any::type_name::<grapevine_io::serve::Servers>()),
+            ("replica", std::any::type_name::<grapevine_replication::Replica>()),
+            ("features::checks", std::any::type_name::<grapevine_features::checks::CheckReport>()),
+        ] {
+            let level = for_crates(&format!("info,grapevine::{module}=debug"));
+            let mut targets = level.split(',').filter_map(|part| part.strip_suffix("=debug"));
+            assert!(targets.any(|target| of_type.starts_with(target)), "{level}");
+        }
         assert_eq!(for_crates("grapevine=debug"), "grapevine=debug", "it stands for all that begin so");
-        let of_type = std::any::type_name::<crate::serve::Servers>();
-        assert!(of_type.starts_with(CRATES[2]), "{of_type}");
     }
 }

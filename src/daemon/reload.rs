@@ -6,21 +6,21 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::SystemTime;
 
+use grapevine_control::config::{Config, RefusedValues};
+use grapevine_failover::route_announcer::read_password;
+use grapevine_features::encryption::NodeKeys;
+use grapevine_io::gossip::LocatorSettings;
+use grapevine_io::ports::publish;
+use grapevine_io::secret_files::SecretFiles;
+use grapevine_io::serve::{ListenError, LiveSettings, Updates};
 use tokio::sync::{mpsc, watch};
 
-use super::addresses::{self, OwnAddresses};
-use super::dns::ServerParts;
-use super::log::LogLevel;
-use super::settings::{SettingsInUse, ValuesToUse};
-use super::{descriptors, dns};
-use crate::config::{Config, RefusedValues};
-use crate::features::all::Features;
-use crate::features::encryption::NodeKeys;
-use crate::gossip::LocatorSettings;
-use crate::ports::publish;
-use crate::route_announcer::read_password;
-use crate::secret_files::SecretFiles;
-use crate::serve::{ListenError, LiveSettings, Updates};
+use crate::addresses::{self, OwnAddresses};
+use crate::descriptors;
+use crate::dns::{self, ServerParts};
+use crate::features::Features;
+use crate::log::LogLevel;
+use crate::settings::{SettingsInUse, ValuesToUse};
 
 /// Everything that a reload can change.
 pub(super) struct Reload {

@@ -3,10 +3,9 @@
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
+use grapevine_io::ports::StatusHandle;
 use sd_notify::NotifyState;
 use tokio::time::{sleep, timeout};
-
-use crate::ports::StatusHandle;
 
 /// Sends a state from a thread of its own: a service manager that hangs blocks the sender once its queue is full. Returns
 /// the thread, if it could start. Errors are ignored, as the node also works without a service manager.

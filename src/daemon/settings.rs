@@ -4,17 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::Decisions;
+use grapevine_configuration::settings::{CheckedValue, NodeSetting, SettingLog, ValueSource};
+use grapevine_control::config::{ClusterValues, Config, RefusedValues, SETTINGS, SettingError, SettingPlace};
+use grapevine_dns::zone::{ZoneSet, catalog_name};
+use grapevine_features::settings::SharedSettings;
+use grapevine_io::ports::Published;
+use grapevine_io::resolver::{ResolverSettings, UpstreamAddress, any_answers};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
-
-use crate::cluster_state::Decisions;
-use crate::config::{ClusterValues, Config, RefusedValues, SETTINGS, SettingError, SettingPlace};
-use crate::features::settings::SharedSettings;
-use crate::ports::Published;
-use crate::resolver::{ResolverSettings, UpstreamAddress, any_answers};
-use crate::settings::{CheckedValue, NodeSetting, SettingLog, ValueSource};
-use crate::zone::{ZoneSet, catalog_name};
 
 /// The setting that is tried before it replaces another value.
 const UPSTREAMS: &str = "resolver.upstreams";

@@ -3,33 +3,35 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_control::cluster::{
+    Cluster, JobResults, MemberClient, OwnReport, Parts, Registry, Tasks, answer_members,
+};
+use grapevine_control::config::Config;
+use grapevine_failover::address_holder::AddressPermission;
+use grapevine_features::devices::DevicesFeature;
+use grapevine_features::local::LocalFeature;
+use grapevine_io::audit::{self, AuditJournal};
+use grapevine_io::gossip::{Driver, DriverOptions, Network};
+use grapevine_io::host::{source_refresh, spawn_blocking};
+use grapevine_io::pace::next_poll;
+use grapevine_io::ports::{BackupRequest, HistoryRequest, IncomingInquiry, Published};
+use grapevine_io::serve::{LaterListeners, Servers};
+use grapevine_io::store::WriteResult;
+use grapevine_membership::readiness::ReadinessState;
+use grapevine_node::node::{Event, PersistId};
+use grapevine_replication::WriteSet;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::addresses::{self, OwnAddresses};
-use super::dns;
-use super::instance::{Instance, LoadedNode};
-use super::log::LogLevel;
-use super::reload::{self, Reload};
-use super::settings::{SettingsFollower, SettingsInUse};
-use super::zone_files::{FilesTask, ToNode, directories};
-use crate::address_holder::AddressPermission;
-use crate::audit::{self, AuditJournal};
-use crate::cluster::{Cluster, JobResults, MemberClient, OwnReport, Parts, Registry, Tasks, answer_members};
-use crate::config::Config;
-use crate::features::devices::DevicesFeature;
-use crate::features::local::LocalFeature;
-use crate::features::{self, Features};
-use crate::gossip::{Driver, DriverOptions, Network};
-use crate::host::{source_refresh, spawn_blocking};
-use crate::node::{Event, PersistId};
-use crate::pace::next_poll;
-use crate::ports::{BackupRequest, HistoryRequest, IncomingInquiry, Published};
-use crate::readiness::ReadinessState;
-use crate::replica::WriteSet;
-use crate::serve::{LaterListeners, Servers};
-use crate::store::WriteResult;
+use crate::addresses::{self, OwnAddresses};
+use crate::dns;
+use crate::features::{Features, responders};
+use crate::instance::{Instance, LoadedNode};
+use crate::log::LogLevel;
+use crate::reload::{self, Reload};
+use crate::settings::{SettingsFollower, SettingsInUse};
+use crate::zone_files::{FilesTask, ToNode, directories};
 
 /// How long a new node without zone files waits for its cluster before it answers queries.
 const JOIN_TIME: Duration = Duration::from_secs(3);
@@ -89,10 +91,7 @@ impl Instance {
         let features = Features::new(&mut parts);
         features.start(&config, &mut parts, &mut tasks);
         let registry = parts.into_registry();
-        tasks.spawn_until_stop(
-            "answers to members",
-            answer_members(features::responders(), registry.clone(), inquiries),
-        );
+        tasks.spawn_until_stop("answers to members", answer_members(responders(), registry.clone(), inquiries));
         if is_joining {
             tasks.spawn_until_stop("the first sync", finish_joining(registry.clone(), ports.events.clone()));
         }

@@ -6,18 +6,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
+use grapevine_configuration::dnssec::Signer;
+use grapevine_control::cluster::Ended;
+use grapevine_control::config::Config;
+use grapevine_features::backup::RESTORE_FILE;
+use grapevine_io::host::{spawn_blocking, wall_ms};
+use grapevine_io::ports::{BackupRequest, HistoryRequest, Published};
+use grapevine_io::private_file;
+use grapevine_io::store::{BackupHead, KnownCluster, PeerRecord, SnapshotReply, Store, Writer};
+use grapevine_replication::{Facts, StoredState};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
-
-use crate::cluster::Ended;
-use crate::config::Config;
-use crate::dnssec::Signer;
-use crate::features::backup::RESTORE_FILE;
-use crate::host::{spawn_blocking, wall_ms};
-use crate::ports::{BackupRequest, HistoryRequest, Published};
-use crate::private_file;
-use crate::replica::{Facts, StoredState};
-use crate::store::{BackupHead, KnownCluster, PeerRecord, SnapshotReply, Store, Writer};
 
 /// The size of the pieces in which a backup is sent.
 const BACKUP_PIECE: usize = 256 << 10;
@@ -31,7 +30,7 @@ pub(super) fn open(config: &Config) -> anyhow::Result<(Store, StoredState, Known
         .with_context(|| format!("zone directory {} cannot be made", config.zones.display()))?;
     protect_data(config)?;
     let (mut store, mut saved) = Store::open(&config.data)?;
-    super::zone_files::take_over(&config.data, &mut store, &mut saved)
+    crate::zone_files::take_over(&config.data, &mut store, &mut saved)
         .with_context(|| format!("cannot convert {}", config.data.join("bases").display()))?;
     store.retain(config.history);
     let mut known = peer_record(config).read();

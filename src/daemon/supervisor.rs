@@ -8,15 +8,15 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use futures_util::stream::{self, BoxStream, StreamExt};
+use grapevine_control::cluster::{Ended, Tasks};
+use grapevine_io::pace::polls;
 use tokio::runtime::Handle;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::{MissedTickBehavior, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::reload::Reload;
-use crate::cluster::{Ended, Tasks};
-use crate::pace::polls;
+use crate::reload::Reload;
 
 /// How long the daemon may take to stop. A node that announces addresses can have promised to stay for ten seconds.
 const STOP_TIME: Duration = Duration::from_secs(25);
@@ -116,7 +116,7 @@ impl Supervisor {
 
     async fn stop_all(&mut self) -> anyhow::Result<()> {
         tracing::info!("stopping");
-        super::service_manager::tell(sd_notify::NotifyState::Stopping);
+        crate::service_manager::tell(sd_notify::NotifyState::Stopping);
         for first in std::mem::take(&mut self.tasks.before_stop) {
             first.await;
         }

@@ -8,26 +8,26 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use grapevine_control::cluster::{Ended, Parts};
+use grapevine_control::config::Config;
+use grapevine_dns::zone::{Name, Zone, ZoneSet};
+use grapevine_io::files::{DeclaredPaths, DirectoryOptions, FilesError, OldTexts, ZoneFiles};
+use grapevine_io::host::spawn_blocking_in;
+use grapevine_io::ports::{
+    BarrierRequest, CommandRequest, DecisionRequest, FilesHandle, FirstText, Published, SharingPort, VersionRequest,
+};
+use grapevine_io::store::Store;
+use grapevine_membership::report::{FileRemarks, HeldFile};
+use grapevine_node::working_copy::{DirectoryKind, is_replicated};
+use grapevine_replication::migration::written_zones;
+use grapevine_replication::{FileNote, StoredState, Write};
 use sd_notify::NotifyState;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::service_manager;
-use crate::cluster::{Ended, Parts};
-use crate::config::Config;
-use crate::files::{DeclaredPaths, DirectoryOptions, FilesError, OldTexts, ZoneFiles};
-use crate::host::spawn_blocking_in;
-use crate::ports::{
-    BarrierRequest, CommandRequest, DecisionRequest, FilesHandle, FirstText, Published, SharingPort, VersionRequest,
-};
-use crate::replica::migration::written_zones;
-use crate::replica::{FileNote, StoredState, Write};
-use crate::report::{FileRemarks, HeldFile};
-use crate::store::Store;
-use crate::working_copy::{DirectoryKind, is_replicated};
-use crate::zone::{Name, Zone, ZoneSet};
+use crate::service_manager;
 
 /// The task of the zone files, with its channels to the control interface.
 pub(super) struct FilesTask {

@@ -304,7 +304,7 @@ fn generic(rng: &mut StdRng) -> Vec<u8> {
     let (rtype, texts) = values(rng);
     let text = one_of(rng, texts);
     let origin = super::stock::ORIGIN.parse().expect("a name");
-    let known = rtype.parse().ok().and_then(|rtype| grapevine::master::parse_rdata(rtype, text, &origin).ok());
+    let known = rtype.parse().ok().and_then(|rtype| grapevine_dns::master::parse_rdata(rtype, text, &origin).ok());
     let mut wire = known.map_or_else(|| vec![1, b'a', 0], |rdata| rdata.as_wire().to_vec());
     for _ in 0..rng.random_range(0..3) {
         let at = rng.random_range(0..=wire.len());

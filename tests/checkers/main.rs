@@ -18,7 +18,8 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use grapevine::master::{Level, ZoneFile};
+use grapevine_dns::master::{Level, ZoneFile};
+
 use stock::{CHECKERS, ORIGIN, Said, ask, ask_quick, majority, run};
 
 /// The number of files in an ordinary run, besides those from the tables.

@@ -3,9 +3,9 @@
 
 use std::path::Path;
 
-use grapevine::master::{ZoneFile, render};
-use grapevine::zone::rdata::canonical;
-use grapevine::zone::{Name, Zone, ZoneContent};
+use grapevine_dns::master::{ZoneFile, render};
+use grapevine_dns::zone::rdata::canonical;
+use grapevine_dns::zone::{Name, Zone, ZoneContent};
 
 use super::lines::HEAD;
 use super::stock::{ORIGIN, run};
@@ -80,7 +80,7 @@ fn read(text: &[u8]) -> Option<ZoneContent> {
 
 /// Each record with its rdata in canonical form: not every tool keeps the case of names.
 fn lines(content: &ZoneContent) -> Vec<String> {
-    let line = |record: grapevine::zone::Record| {
+    let line = |record: grapevine_dns::zone::Record| {
         let rdata = canonical(record.rtype, record.rdata.as_wire());
         let hex: String = rdata.iter().map(|byte| format!("{byte:02x}")).collect();
         format!("{} {} {} {hex}", record.owner, record.ttl, record.rtype)

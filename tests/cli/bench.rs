@@ -5,37 +5,37 @@ use std::process::{Command, Output, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use grapevine::admin::{ControlSocket, Logins, WebCertificates, serve};
-use grapevine::audit::AuditJournal;
-use grapevine::cluster::{
+use grapevine_answering::querylog::{FoundQueries, KeptSpan, NodeFigures};
+use grapevine_configuration::dnssec::Signer;
+use grapevine_configuration::encryption::{KeyChange, KeySealer};
+use grapevine_configuration::settings::{CheckedValue, NodeSetting};
+use grapevine_configuration::system_tables::{LEVEL, LOWEST_LEVEL};
+use grapevine_configuration::users::FailedLogins;
+use grapevine_control::admin::{ControlSocket, Logins, WebCertificates, serve};
+use grapevine_control::cluster::{
     Cluster, ClusterKeys, ClusterKeysError, JobResults, MemberClient, OwnReport, Parts, Process, Registry,
 };
-use grapevine::config::SettingError;
-use grapevine::dnssec::Signer;
-use grapevine::encryption::{KeyChange, KeySealer};
-use grapevine::features::Features;
-use grapevine::features::devices::KnownDevices;
-use grapevine::features::settings::SharedSettings;
-use grapevine::inquiry::{DecisionOutcome, Inquiry, Reply, ServedVersion};
-use grapevine::membership::MemberState;
-use grapevine::metrics::Metrics;
-use grapevine::node::{self, Applied, CommandError, MemberStatus, NodeStatus, ZoneStatus};
-use grapevine::ports::{
+use grapevine_control::config::SettingError;
+use grapevine_daemon::features::Features;
+use grapevine_dns::zone::{Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneSet};
+use grapevine_features::devices::KnownDevices;
+use grapevine_features::settings::SharedSettings;
+use grapevine_io::audit::AuditJournal;
+use grapevine_io::metrics::Metrics;
+use grapevine_io::ports::{
     BackupRequest, BarrierRequest, CommandRequest, CredentialCheck, DecisionRequest, FilesHandle, HistoryRequest,
     InspectionRequest, OutgoingInquiry, Published, StatusHandle,
 };
-use grapevine::query_store::QueryStore;
-use grapevine::querylog::{FoundQueries, KeptSpan, NodeFigures};
-use grapevine::report::{
+use grapevine_io::query_store::QueryStore;
+use grapevine_io::resolver::ResolverSlot;
+use grapevine_io::secret_files::SecretFiles;
+use grapevine_io::serve::{ServeConfig, Servers};
+use grapevine_membership::report::{
     DEFAULT_SITE, Decision, HeldDiagnostic, HeldFile, NodeDetails, NodeReport, NodeVitals, OwnAnswer,
 };
-use grapevine::resolver::ResolverSlot;
-use grapevine::secret_files::SecretFiles;
-use grapevine::serve::{ServeConfig, Servers};
-use grapevine::settings::{CheckedValue, NodeSetting};
-use grapevine::system_tables::{LEVEL, LOWEST_LEVEL};
-use grapevine::users::FailedLogins;
-use grapevine::zone::{Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneSet};
+use grapevine_membership::swim::MemberState;
+use grapevine_node::inquiry::{DecisionOutcome, Inquiry, Reply, ServedVersion};
+use grapevine_node::node::{self, Applied, CommandError, MemberStatus, NodeStatus, ZoneStatus};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 use tokio::sync::{mpsc, watch};
@@ -195,7 +195,7 @@ pub(crate) async fn answer_all(mut inquiries: mpsc::Receiver<OutgoingInquiry>, h
                 let (queries, until_ms, kept) = (Vec::new(), search.until_ms, KeptSpan::default());
                 Reply::Queries(FoundQueries { queries, until_ms, kept })
             }
-            Inquiry::Figures(_) => Reply::Figures(grapevine::codec::encode(&NodeFigures::default())),
+            Inquiry::Figures(_) => Reply::Figures(grapevine_dns::codec::encode(&NodeFigures::default())),
             Inquiry::FailedLogins { .. } => Reply::FailedLogins(FailedLogins::default()),
             Inquiry::Drain(_) | Inquiry::DrainWith(_) => Reply::Drained(Ok(())),
             Inquiry::ConsoleHosts => Reply::ConsoleHosts(Default::default()),
@@ -254,7 +254,7 @@ impl SharedSettings for WithoutSettings {
         Err(SettingError::Unknown(key.to_owned()))
     }
 
-    fn resolver_with(&self, _: &str) -> Option<grapevine::resolver::ResolverSettings> {
+    fn resolver_with(&self, _: &str) -> Option<grapevine_io::resolver::ResolverSettings> {
         None
     }
 }
@@ -279,7 +279,7 @@ pub(crate) fn empty_node() -> node::Node {
         name: "n1".to_owned(),
         cluster: "home".to_owned(),
         gossip: ([127, 0, 0, 1], 7946).into(),
-        id: grapevine::membership::process_id(1),
+        id: grapevine_membership::swim::process_id(1),
         seeds: Vec::new(),
         joins: false,
         settings: Default::default(),
@@ -288,7 +288,7 @@ pub(crate) fn empty_node() -> node::Node {
         history_bytes: 1 << 20,
         sealer: Default::default(),
     };
-    node::Node::new(config, Default::default(), grapevine::gossip::SystemClock::start().now())
+    node::Node::new(config, Default::default(), grapevine_io::gossip::SystemClock::start().now())
 }
 
 /// The channels of a control server.
@@ -319,7 +319,7 @@ pub(crate) fn admin(zones: Vec<ZoneStatus>, stop: CancellationToken) -> (Registr
     let (sealer, remarks) = (Arc::new(KeySealer::new(Vec::new())), watch::channel(Arc::default()).1);
     let mut parts = Parts::default();
     parts
-        .provide(grapevine::cluster::ServedZones(cluster.zones.clone()))
+        .provide(grapevine_control::cluster::ServedZones(cluster.zones.clone()))
         .provide(cluster)
         .provide(servers.expect("it listens on nothing").client_answers())
         .provide(SecretFiles::default())

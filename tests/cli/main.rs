@@ -7,7 +7,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};
 
-use grapevine::report::HeldFile;
+use grapevine_membership::report::HeldFile;
 use serde_json::Value;
 
 use bench::{Bench, PROGRAM, held, zone};

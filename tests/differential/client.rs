@@ -4,7 +4,7 @@ use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream, UdpSocket};
 use std::time::{Duration, Instant};
 
-use grapevine::zone::{Name, Record, RecordType};
+use grapevine_dns::zone::{Name, Record, RecordType};
 
 use crate::generate::Question;
 use crate::message::{query, records, transfer_query};

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use grapevine::zone::{Name, RecordType};
+use grapevine_dns::zone::{Name, RecordType};
 
 use crate::client::ask_all;
 use crate::generate::{Question, absolute};
@@ -37,7 +37,8 @@ pub(crate) fn complete(server: SocketAddr, origins: &[Name], questions: &[Questi
 
 /// The name at which a response ends a chain of aliases because it leaves a zone, as text.
 fn open_end(said: &Said, question: &Question, origins: &[Name]) -> Option<String> {
-    let authority_settles = |record: &grapevine::zone::Record| matches!(record.rtype, RecordType::SOA | RecordType::NS);
+    let authority_settles =
+        |record: &grapevine_dns::zone::Record| matches!(record.rtype, RecordType::SOA | RecordType::NS);
     // A question for ANY ends at a CNAME of the zone, but not at one that a DNAME made. In the latter case BIND adds
     // the name servers of the old zone.
     let any = question.qtype == RecordType::ANY;

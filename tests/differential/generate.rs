@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use grapevine::zone::{Name, RecordType, Zone};
+use grapevine_dns::zone::{Name, RecordType, Zone};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};

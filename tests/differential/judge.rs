@@ -1,7 +1,7 @@
 //! Compares Grapevine's answer with those of the other servers, and decides which is right.
 
-use grapevine::master::record_to_text;
-use grapevine::zone::RecordType;
+use grapevine_dns::master::record_to_text;
+use grapevine_dns::zone::RecordType;
 
 use crate::generate::Question;
 use crate::message::Said;

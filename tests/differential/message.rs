@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use grapevine::zone::{Name, Rdata, Record, RecordType};
+use grapevine_dns::zone::{Name, Rdata, Record, RecordType};
 
 use crate::generate::{Question, absolute};
 

@@ -55,7 +55,7 @@ const NOT_OVER_TCP: &str = "type AXFR";
 fn odd_messages_are_treated_as_most_stock_servers_treat_them() {
     let files = [(ORIGIN.to_owned(), ZONE.to_owned())];
     let servers: Vec<Stock> = KINDS.iter().map(|&kind| Stock::start(kind, &Zones::Files(&files))).collect();
-    let mut zones = grapevine::zone::ZoneSet::default();
+    let mut zones = grapevine_dns::zone::ZoneSet::default();
     zones.insert(zone(ORIGIN, ZONE.as_bytes()));
     let ours = Ours::start(zones);
     for server in &servers {

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use grapevine::zone::{Name, Record, RecordType, Zone, ZoneSet};
+use grapevine_dns::zone::{Name, Record, RecordType, Zone, ZoneSet};
 
 use crate::client::transfer;
 use crate::stock::{KINDS, Stock, Zones};

@@ -7,9 +7,9 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use grapevine::dnssec::{Algorithm, KeyUse, PlannedKey, Signer, SigningPlan, ZoneKey};
-use grapevine::master::record_to_text;
-use grapevine::zone::{Rdata, Record, RecordType, Zone, ZoneSet};
+use grapevine_configuration::dnssec::{Algorithm, KeyUse, PlannedKey, Signer, SigningPlan, ZoneKey};
+use grapevine_dns::master::record_to_text;
+use grapevine_dns::zone::{Rdata, Record, RecordType, Zone, ZoneSet};
 
 /// A way to sign a zone.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -88,14 +88,14 @@ impl Signing {
 }
 
 /// How the cluster denies names in the zones of this seed, if it signs them. Every fourth set is signed so.
-pub(crate) fn by_cluster(seed: u64) -> Option<grapevine::dnssec::Denial> {
-    use grapevine::dnssec::Denial;
+pub(crate) fn by_cluster(seed: u64) -> Option<grapevine_configuration::dnssec::Denial> {
+    use grapevine_configuration::dnssec::Denial;
     (seed % 4 == 1).then_some([Denial::Nsec, Denial::Nsec3][(seed / 4 % 2) as usize])
 }
 
 /// Signs a zone as a cluster does. Returns it as it is served, and as a master file with the signatures, which another program
 /// has verified.
-pub(crate) fn sign_here(zone: Arc<Zone>, denial: grapevine::dnssec::Denial) -> (Arc<Zone>, String) {
+pub(crate) fn sign_here(zone: Arc<Zone>, denial: grapevine_configuration::dnssec::Denial) -> (Arc<Zone>, String) {
     let origin = zone.origin().clone();
     let now_s = SystemTime::now().duration_since(UNIX_EPOCH).expect("a clock").as_secs() as u32;
     let key = ZoneKey::new(Algorithm::Ecdsa, &[1; 32], true).expect("a key");

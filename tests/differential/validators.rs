@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use grapevine::zone::ZoneSet;
+use grapevine_dns::zone::ZoneSet;
 use tempfile::TempDir;
 
 use crate::ports::free_address;

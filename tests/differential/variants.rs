@@ -1,6 +1,6 @@
 //! The table of differences that the RFCs allow, each with its reason and as narrow as possible.
 
-use grapevine::zone::{Name, Record, RecordType};
+use grapevine_dns::zone::{Name, Record, RecordType};
 
 use crate::judge::Case;
 use crate::message::Said;

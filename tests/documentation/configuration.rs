@@ -5,7 +5,7 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use grapevine::config::{Config, Overrides, SETTINGS, Setting};
+use grapevine_control::config::{Config, Overrides, SETTINGS, Setting};
 
 const INTRODUCTION: &str = r#"# Configuration reference
 

@@ -8,15 +8,15 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use grapevine::clock::Now;
-use grapevine::codec;
-use grapevine::master::{ZoneFile, parse_rdata};
-use grapevine::node::{
+use grapevine_dns::clock::Now;
+use grapevine_dns::codec;
+use grapevine_dns::master::{ZoneFile, parse_rdata};
+use grapevine_dns::zone::{Change, Name, Record, RecordType, ZoneContent};
+use grapevine_node::node::{
     Command, DirectEdit, Edit, Effect, Event, InboundId, Node, NodeConfig, RequestId, Ticket, WAITING_BYTES, Wait,
     WaitFor,
 };
-use grapevine::replica::{Digest, EditOrigin, EditSource, EditTerms, StoredState};
-use grapevine::zone::{Change, Name, Record, RecordType, ZoneContent};
+use grapevine_replication::{Digest, EditOrigin, EditSource, EditTerms, StoredState};
 
 /// The addresses and names of the nodes, which are those of the oracle.
 const NODES: [(&str, &str); 2] = [("192.0.2.1:7946", "me"), ("192.0.2.2:7946", "peer")];
@@ -98,7 +98,7 @@ impl Story {
                 name: NODES[index].1.to_owned(),
                 cluster: "fuzzed".to_owned(),
                 gossip: address(index),
-                id: grapevine::membership::process_id(index as u64 + 1),
+                id: grapevine_membership::swim::process_id(index as u64 + 1),
                 seeds: if index == 1 { vec![address(0)] } else { Vec::new() },
                 joins: index == 1,
                 settings: Default::default(),

@@ -16,18 +16,7 @@ seeds=300 batch=$((2 * $(nproc))) copy=target/product-mutants
 names=("$@")
 (($#)) || for file in tests/product/mutants/*; do names+=("${file##*/}"); done
 
-rm -rf "$copy"
-mkdir -p "$copy/tests"
-cp -pr Cargo.lock README.md benches docs grapevine.toml packaging src zones "$copy/"
-cp -pr tests/{product,sim} "$copy/tests/"
-# Without the program, so that target/debug never has a mutated one.
-sed '/^\[\[bin\]\]/,/^$/d' Cargo.toml >"$copy/Cargo.toml"
-rm "$copy/src/main.rs"
-add_switch "$copy/src/lib.rs"
-for file in tests/product/mutants/*; do mutate "$file" "$copy"; done
-
-# Cargo keeps the crates of a workspace apart for each wrapper. So the copy shares only the dependencies with other builds.
-export RUSTC_WORKSPACE_WRAPPER=env CARGO_TARGET_DIR=$PWD/target
+copy_with_mutations "$copy" tests/product/mutants/*
 run_sequences() { cargo test --locked --quiet --manifest-path "$copy/Cargo.toml" --test product "$@"; }
 run_sequences --no-run
 

@@ -28,7 +28,7 @@ if [[ ! -x $program ]]; then
     git archive "$commit" | tar -x -C "$source"
     # With the profiles of this tree, the dependencies that both have are built once. Optimising its core does not pay.
     { awk '/^\[/ { keep = !/^\[profile/ } keep' "$source/Cargo.toml"
-      awk '/^\[/ { keep = /^\[profile/ } keep && !/^grapevine-core/' Cargo.toml; } >"$source/manifest"
+      awk '/^\[/ { keep = /^\[profile/ } keep && !/^(package.)?grapevine-/' Cargo.toml; } >"$source/manifest"
     mv "$source/manifest" "$source/Cargo.toml"
     # With the same versions, cargo would take the crates of this tree for those of the release.
     sed -i 's/^version = "\(.*\)"$/version = "\1+previous"/' "$source"/src/{core,shell}/Cargo.toml

@@ -4,6 +4,20 @@
 # its replacement. There, MUTATED is true if the environment variable MUTANT has the name of this mutation.
 # shellcheck shell=bash
 
+# copy_with_mutations COPY MUTATION...: copies the workspace, and adds these mutations to it.
+copy_with_mutations() {
+    local copy=$1 file
+    rm -rf "$copy"
+    mkdir -p "$copy"
+    cp -pr Cargo.toml Cargo.lock README.md benches docs grapevine.toml packaging src tests zones "$copy/"
+    # Without the program, so that target/debug never has a mutated one.
+    rm "$copy/src/main.rs"
+    for file in "${@:2}"; do mutate "$file" "$copy"; done
+    for file in $(head -qn 1 "${@:2}" | cut -d/ -f1-2 | sort -u); do add_switch "$copy/$file/lib.rs"; done
+    # Cargo keeps the crates of a workspace apart for each wrapper. So the copy shares only the dependencies with other builds.
+    export RUSTC_WORKSPACE_WRAPPER=env CARGO_TARGET_DIR=$PWD/target
+}
+
 # add_switch LIB_RS: defines the function behind MUTATED.
 add_switch() {
     cat >>"$1" <<'END'

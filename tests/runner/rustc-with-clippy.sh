@@ -4,11 +4,11 @@
 # `cargo clippy` would check all dependencies and this workspace a second time.
 set -euo pipefail
 
-# Optimising the core's unit tests takes longer than running them.
+# Optimising unit tests takes longer than running them.
 [[ " $* " != *' --test '* ]] || set -- "$@" -C opt-level=0
 
-# Clippy turns off the run-time checks for null and misaligned pointers. So the crate with the unsafe code is linted in a pass of its own.
-[[ " $* " == *' --crate-name grapevine_shell '* ]] || exec clippy-driver "$@" --deny warnings
+# Clippy turns off the run-time checks for null and misaligned pointers. So the crates with unsafe code are linted in a pass of their own.
+[[ " $* " == *' --crate-name grapevine_'@(io|failover)' '* ]] || exec clippy-driver "$@" --deny warnings
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -18,7 +18,7 @@ for option in "$@"; do
     case "$previous $option" in
         '--out-dir '*) options+=("$scratch") ;;
         *' --emit='*) options+=(--emit=metadata) ;;
-        '-C incremental='*) options+=("incremental=$scratch") ;;
+        '-C incremental='*) options+=("$option-clippy") ;;
         # Cargo would take the reported files for those of the build.
         *' --json='* | *' --error-format='*) ;;
         *) options+=("$option") ;;

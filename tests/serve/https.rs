@@ -1,6 +1,6 @@
 //! DNS over HTTPS: the same answers as over TCP, with kdig and curl as clients.
 
-use grapevine::serve::{EncryptedConfig, ServeConfig, TcpLimits};
+use grapevine_io::serve::{EncryptedConfig, ServeConfig, TcpLimits};
 
 use super::*;
 

@@ -15,14 +15,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock, PoisonError, RwLock, RwLockWriteGuard};
 use std::time::{Duration, Instant};
 
-use grapevine::address_holder::ask_itself;
-use grapevine::answer::{Context, Outcome, Server, Transport, answer};
-use grapevine::metrics::Metrics;
-use grapevine::ports::Published;
-use grapevine::serve::{
+use grapevine_answering::answer::{Context, Outcome, Server, Transport, answer};
+use grapevine_dns::zone::{Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneSet};
+use grapevine_failover::address_holder::ask_itself;
+use grapevine_io::metrics::Metrics;
+use grapevine_io::ports::Published;
+use grapevine_io::serve::{
     EncryptedConfig, LaterListeners, ListenError, Listener, ServeConfig, ServeError, Servers, TcpLimits,
 };
-use grapevine::zone::{Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneSet};
 use socket2::{Domain, Socket, Type};
 use tokio::runtime::Runtime;
 use tokio::sync::mpsc;
@@ -328,7 +328,7 @@ impl Drop for StopOnDrop<'_> {
 #[test]
 #[ignore = "runs alone: measures the delay of a client"]
 fn a_client_with_a_hundred_busy_connections_delays_others_by_some_turns() {
-    let threads = grapevine::serve::stream_threads().unwrap();
+    let threads = grapevine_io::serve::stream_threads().unwrap();
     let server = Running::on(threads, local(false));
     let (at, stop) = (server.address(), AtomicBool::new(false));
     let queries = framed(&query(1, "www.example.", RecordType::A)).repeat(100);

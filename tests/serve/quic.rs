@@ -3,7 +3,7 @@
 use std::assert_matches;
 use std::path::PathBuf;
 
-use grapevine::serve::{EncryptedConfig, ServeConfig, TcpLimits};
+use grapevine_io::serve::{EncryptedConfig, ServeConfig, TcpLimits};
 use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
@@ -28,7 +28,7 @@ fn start_within(tcp: TcpLimits) -> (Running, PathBuf, tempfile::TempDir) {
 fn client(certificate: &Path) -> quinn::Endpoint {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(certificate).unwrap()).unwrap();
-    let tls = rustls::ClientConfig::builder_with_provider(grapevine::tls_provider());
+    let tls = rustls::ClientConfig::builder_with_provider(grapevine_io::tls_provider::tls_provider());
     let tls = tls.with_protocol_versions(&[&rustls::version::TLS13]).unwrap();
     let mut tls = tls.with_root_certificates(roots).with_no_client_auth();
     tls.alpn_protocols = vec![b"doq".to_vec()];

@@ -6,8 +6,8 @@ use std::net::TcpStream;
 use std::sync::Arc;
 use std::time::Duration;
 
-use grapevine::serve::{EncryptedConfig, ServeConfig, TcpLimits};
-use grapevine::zone::RecordType;
+use grapevine_dns::zone::RecordType;
+use grapevine_io::serve::{EncryptedConfig, ServeConfig, TcpLimits};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, ClientConnection, HandshakeKind, NamedGroup, RootCertStore, StreamOwned};
@@ -22,7 +22,7 @@ fn start(tcp: TcpLimits) -> (Running, Arc<ClientConfig>) {
     let (certificate, key) = make_certificate(directory.path(), "server");
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(&certificate).unwrap()).unwrap();
-    let client = ClientConfig::builder_with_provider(grapevine::tls_provider());
+    let client = ClientConfig::builder_with_provider(grapevine_io::tls_provider::tls_provider());
     let client = client.with_safe_default_protocol_versions().unwrap().with_root_certificates(roots);
     let mut client = client.with_no_client_auth();
     client.alpn_protocols = vec![b"dot".to_vec()];

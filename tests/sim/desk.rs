@@ -4,14 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use grapevine::master::{Marker, ZoneFile};
-use grapevine::node::{Command, CommandError, Event as NodeEvent, NoVersion, Ticket};
-use grapevine::replica::{FileNote, FoundVersion, VersionName};
-use grapevine::report::Decision;
-use grapevine::working_copy::{
+use grapevine_dns::master::{Marker, ZoneFile};
+use grapevine_dns::zone::{Name, RecordType, Zone, ZoneSet};
+use grapevine_membership::report::Decision;
+use grapevine_node::node::{Command, CommandError, Event as NodeEvent, NoVersion, Ticket};
+use grapevine_node::working_copy::{
     Arrival, DirectoryKind, FileEffect, FileEvent, IncludeBases, SavedText, Text, TextHash, WorkingCopy, marker_of,
 };
-use grapevine::zone::{Name, RecordType, Zone, ZoneSet};
+use grapevine_replication::{FileNote, FoundVersion, VersionName};
 use rand::RngExt;
 
 use crate::workload::a_record;
@@ -21,21 +21,21 @@ use crate::world::{Happening, World};
 const FIRST_TICKET: u64 = 1 << 32;
 
 /// The name of a zone's main file among its texts, and that of the included file that all zones share.
-pub(crate) const MAIN: &str = "main";
-pub(crate) const COMMON: &str = "common.inc";
+pub const MAIN: &str = "main";
+pub const COMMON: &str = "common.inc";
 
 /// A file: its text and its author.
 #[derive(Clone, Debug)]
-pub(crate) struct Page {
-    pub(crate) text: Text,
-    pub(crate) who: String,
+pub struct Page {
+    pub text: Text,
+    pub who: String,
     /// Its lines and those of its included files. Most simulations need only the records.
-    pub(crate) file: Option<ZoneFile>,
+    pub file: Option<ZoneFile>,
 }
 
 impl Page {
     /// A text with these records. The same records and marker give the same bytes.
-    pub(crate) fn new(zone: Zone, marker: Option<Marker>, who: &str) -> Page {
+    pub fn new(zone: Zone, marker: Option<Marker>, who: &str) -> Page {
         let mut hasher = blake3::Hasher::new();
         hasher.update(format!("{marker:?} {:?}", zone.soa()).as_bytes());
         for node in zone.sorted() {
@@ -52,7 +52,7 @@ impl Page {
     }
 
     /// A zone file with these texts, by their names.
-    pub(crate) fn parse(origin: &Name, texts: &BTreeMap<String, Vec<u8>>, who: &str) -> Page {
+    pub fn parse(origin: &Name, texts: &BTreeMap<String, Vec<u8>>, who: &str) -> Page {
         let file =
             ZoneFile::parse(MAIN, &texts[MAIN], origin, &mut |name| Ok(texts[name].clone())).expect("it is valid");
         let hash = blake3::hash(&Vec::from_iter(texts.values().cloned()).join(&0)).into();
@@ -61,17 +61,17 @@ impl Page {
     }
 
     /// Its texts, by their names.
-    pub(crate) fn texts(&self) -> BTreeMap<String, Vec<u8>> {
+    pub fn texts(&self) -> BTreeMap<String, Vec<u8>> {
         match &self.file {
             Some(file) => file.sources().map(|(name, text)| (name.to_owned(), text.to_vec())).collect(),
-            None => [(MAIN.to_owned(), grapevine::master::render(&self.text.zone, self.text.marker))].into(),
+            None => [(MAIN.to_owned(), grapevine_dns::master::render(&self.text.zone, self.text.marker))].into(),
         }
     }
 }
 
 /// An action for a file at a later time.
 #[derive(Debug)]
-pub(crate) enum Chore {
+pub enum Chore {
     /// Tell the working copy which zones are served.
     Publish,
     Look,
@@ -83,14 +83,14 @@ pub(crate) enum Chore {
 
 /// The zone files of a machine.
 #[derive(Default)]
-pub(crate) struct Desk {
-    pub(crate) files: BTreeMap<Name, Page>,
+pub struct Desk {
+    pub files: BTreeMap<Name, Page>,
     /// Files that are open in an editor, which has locked them.
-    pub(crate) locked: BTreeSet<Name>,
+    pub locked: BTreeSet<Name>,
     /// Notes about files outside the store. A crash can lose any of them.
     agreed: BTreeMap<Name, (TextHash, Option<Marker>)>,
     bases: BTreeMap<Name, IncludeBases>,
-    pub(crate) copy: Option<WorkingCopy>,
+    pub copy: Option<WorkingCopy>,
     arrivals: BTreeMap<Name, Arrival>,
     /// For each file that a tool replaced while the new node started: the zone in it before, and the new text.
     replaced: BTreeMap<Name, (Zone, TextHash)>,
@@ -101,7 +101,7 @@ pub(crate) struct Desk {
 
 impl World {
     /// Gives a machine a directory with its first files.
-    pub(crate) fn furnish(&mut self, index: usize) {
+    pub fn furnish(&mut self, index: usize) {
         let machine = &mut self.machines[index];
         let pages = machine.files.iter().map(|content| Page::new(content.clone().into(), None, "founder"));
         let files = pages.map(|page| (page.text.zone.origin().clone(), page)).collect();
@@ -109,7 +109,7 @@ impl World {
     }
 
     /// The process starts: the working copy gets the notes from the store and beside it.
-    pub(crate) fn start_desk(&mut self, index: usize, notes: &[FileNote], stored: &ZoneSet, is_new: bool) {
+    pub fn start_desk(&mut self, index: usize, notes: &[FileNote], stored: &ZoneSet, is_new: bool) {
         let machine = &mut self.machines[index];
         let Some(desk) = &mut machine.desk else { return };
         let mut copy = WorkingCopy::new(&machine.name, DirectoryKind::Edited, notes, stored);
@@ -167,14 +167,14 @@ impl World {
     }
 
     /// The process ends.
-    pub(crate) fn end_desk(&mut self, index: usize) {
+    pub fn end_desk(&mut self, index: usize) {
         if let Some(desk) = &mut self.machines[index].desk {
             desk.copy = None;
         }
     }
 
     /// A person or a tool saves a file.
-    pub(crate) fn save(&mut self, index: usize, page: Page, arrival: Arrival) {
+    pub fn save(&mut self, index: usize, page: Page, arrival: Arrival) {
         let origin = page.text.zone.origin().clone();
         self.oracle.saves.zones.insert(origin.clone());
         self.oracle.saves.note_author(&page);
@@ -188,7 +188,7 @@ impl World {
     }
 
     /// Other zones are served on a machine. Its working copy is told some time later, as with thousands of files.
-    pub(crate) fn publish_to_desk(&mut self, index: usize) {
+    pub fn publish_to_desk(&mut self, index: usize) {
         if self.machines[index].desk.is_some() {
             let at = self.now + Duration::from_millis(self.rng.random_range(0..200));
             self.schedule(at, index, Happening::Chore(Name::root(), Chore::Publish));
@@ -204,11 +204,11 @@ impl World {
     }
 
     /// The node has answered a command. Returns whether the working copy had sent it.
-    pub(crate) fn answer_desk(
+    pub fn answer_desk(
         &mut self,
         index: usize,
         ticket: Ticket,
-        result: &Result<grapevine::node::Applied, CommandError>,
+        result: &Result<grapevine_node::node::Applied, CommandError>,
     ) {
         let desk = self.machines[index].desk.as_mut();
         if let Some((origin, _)) = desk.and_then(|desk| desk.asked.remove(&ticket)) {
@@ -217,7 +217,7 @@ impl World {
     }
 
     /// The search for a version has ended. Returns whether the working copy had requested it.
-    pub(crate) fn find_for_desk(
+    pub fn find_for_desk(
         &mut self,
         index: usize,
         ticket: Ticket,
@@ -232,13 +232,13 @@ impl World {
     }
 
     /// A person decides about a held file.
-    pub(crate) fn decide(&mut self, index: usize, origin: &Name, decision: Decision) {
+    pub fn decide(&mut self, index: usize, origin: &Name, decision: Decision) {
         self.note(|| format!("{decision:?} the file of {origin} on machine {index}"));
         self.look_at_file(index, origin);
         self.tell_desk(index, origin, FileEvent::Decided(decision));
     }
 
-    pub(crate) fn do_chore(&mut self, index: usize, origin: Name, chore: Chore) {
+    pub fn do_chore(&mut self, index: usize, origin: Name, chore: Chore) {
         match chore {
             Chore::Publish => self.hear_of_zones(index),
             Chore::Look => self.look_at_file(index, &origin),

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use grapevine::membership::MemberState;
-use grapevine::node::{Command, Edit, Event, Ticket};
-use grapevine::replica::{EditOrigin, EditSource};
-use grapevine::zone::Change;
+use grapevine_dns::zone::Change;
+use grapevine_membership::swim::MemberState;
+use grapevine_node::node::{Command, Edit, Event, Ticket};
+use grapevine_replication::{EditOrigin, EditSource};
 
 use crate::fleet::{Fleet, SECOND, ZONE};
 use crate::network::{Filter, Network};

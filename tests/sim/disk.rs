@@ -4,20 +4,19 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use grapevine::node::PersistId;
-use grapevine::zone::Rdata;
+use grapevine_dns::zone::{Rdata, catalog_name};
+use grapevine_membership::report::{DiskFault, WriteFailure};
+use grapevine_node::node::PersistId;
+use grapevine_replication::{Batch, HistoryPage, HistoryQuery, Replica, StoredState, Summary, Write};
 use rand::RngExt;
 use rand::rngs::StdRng;
 
-use super::kept::Kept;
 use super::room;
-use grapevine::replica::{Batch, HistoryPage, HistoryQuery, Replica, StoredState, Summary, Write};
-use grapevine::report::{DiskFault, WriteFailure};
-use grapevine::zone::catalog_name;
+use grapevine_replication::kept::Kept;
 
 /// The fault of a disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(crate) enum Fault {
+pub enum Fault {
     #[default]
     None,
     /// No write succeeds, but some writes that were reported as failed are on disk all the same.
@@ -30,20 +29,20 @@ const FULL: &str = "no space left on device";
 
 /// The content that survives a crash, and the pending writes.
 #[derive(Clone, Default)]
-pub(crate) struct Disk {
-    pub(crate) kept: Kept,
+pub struct Disk {
+    pub kept: Kept,
     unsynced: VecDeque<(PersistId, Vec<Write>)>,
     /// The bytes that fit; `None` if there is always room.
-    pub(crate) capacity: Option<usize>,
+    pub capacity: Option<usize>,
     /// The most bytes that were pending at once while the room was limited.
-    pub(crate) most_pending: usize,
+    pub most_pending: usize,
     /// It contains something that was reported as not stored.
-    pub(crate) keeps_more: bool,
+    pub keeps_more: bool,
 }
 
 impl Disk {
     /// Adds a pending group.
-    pub(crate) fn begin(&mut self, id: PersistId, writes: Vec<Write>) {
+    pub fn begin(&mut self, id: PersistId, writes: Vec<Write>) {
         self.unsynced.push_back((id, writes));
         if self.capacity.is_some() {
             self.most_pending = self.most_pending.max(self.pending());
@@ -52,7 +51,7 @@ impl Disk {
 
     /// Completes the oldest group, successfully or not, depending on the fault. Returns the group if it is reported as
     /// stored.
-    pub(crate) fn sync(&mut self, fault: Fault, rng: &mut StdRng) -> (PersistId, Result<Vec<Write>, WriteFailure>) {
+    pub fn sync(&mut self, fault: Fault, rng: &mut StdRng) -> (PersistId, Result<Vec<Write>, WriteFailure>) {
         let (id, writes) = self.unsynced.pop_front().expect("a group was begun for each sync");
         let result = match fault {
             Fault::None if !self.has_room_for(&writes) => Err(WriteFailure::disk_full(FULL)),
@@ -87,7 +86,7 @@ impl Disk {
     }
 
     /// The bytes of everything that is stored.
-    pub(crate) fn used(&self) -> usize {
+    pub fn used(&self) -> usize {
         room::used(&self.kept)
     }
 
@@ -98,7 +97,7 @@ impl Disk {
 
     /// A power cut. The first few pending groups may have reached the disk, each of them completely. Returns whether
     /// any were lost, and whether any were stored without being reported.
-    pub(crate) fn crash(&mut self, fault: Fault, rng: &mut StdRng) -> (bool, bool) {
+    pub fn crash(&mut self, fault: Fault, rng: &mut StdRng) -> (bool, bool) {
         let all = self.unsynced.len();
         let kept = if fault == Fault::None { rng.random_range(0..=all) } else { 0 };
         let unsynced = std::mem::take(&mut self.unsynced);
@@ -111,7 +110,7 @@ impl Disk {
     }
 
     /// The process ends normally: all groups are written.
-    pub(crate) fn flush(&mut self) {
+    pub fn flush(&mut self) {
         for (_, writes) in std::mem::take(&mut self.unsynced) {
             if self.has_room_for(&writes) {
                 self.commit(writes);
@@ -119,42 +118,42 @@ impl Disk {
         }
     }
 
-    pub(crate) fn has_unsynced(&self) -> bool {
+    pub fn has_unsynced(&self) -> bool {
         !self.unsynced.is_empty()
     }
 
     /// A copy of the files in another directory, with all synced groups. The store detects that and gives up its actor.
-    pub(crate) fn moved(&self) -> Disk {
+    pub fn moved(&self) -> Disk {
         let mut moved = self.copy();
         moved.kept.facts.actor = None;
         moved
     }
 
     /// A copy of the files as they are on disk.
-    pub(crate) fn copy(&self) -> Disk {
+    pub fn copy(&self) -> Disk {
         Disk { unsynced: VecDeque::new(), capacity: None, ..self.clone() }
     }
 
-    pub(crate) fn commit(&mut self, writes: Vec<Write>) {
+    pub fn commit(&mut self, writes: Vec<Write>) {
         self.kept.keep(writes);
     }
 
-    pub(crate) fn read(&self) -> StoredState {
+    pub fn read(&self) -> StoredState {
         self.kept.read()
     }
 
     /// Entries of the history, the newest first.
-    pub(crate) fn history(&self, query: &HistoryQuery) -> HistoryPage {
+    pub fn history(&self, query: &HistoryQuery) -> HistoryPage {
         self.kept.history(query)
     }
 
     /// The batches that a node would have after a start with this disk.
-    pub(crate) fn holds(&self) -> Vec<Summary> {
+    pub fn holds(&self) -> Vec<Summary> {
         Replica::load(self.read(), &()).0.summaries()
     }
 
     /// The journalled batches.
-    pub(crate) fn batches(&self) -> impl Iterator<Item = &Arc<Batch>> {
+    pub fn batches(&self) -> impl Iterator<Item = &Arc<Batch>> {
         self.kept.zones.values().flat_map(|zone| zone.journal.values())
     }
 }
@@ -170,7 +169,7 @@ fn listing(batch: &Batch) -> String {
 }
 
 /// A group as one line, for traces.
-pub(crate) fn describe(writes: &[Write]) -> String {
+pub fn describe(writes: &[Write]) -> String {
     let one = |write: &Write| match write {
         Write::Journal { position, batch } => {
             let what = if batch.zone == catalog_name() { listing(batch) } else { String::new() };

@@ -6,10 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
-use grapevine::node::{Command, DirectEdit, Edit, Ticket};
-use grapevine::replica::{EditOrigin, EditSource, EditTerms};
-use grapevine::working_copy::Arrival;
-use grapevine::zone::{Change, Name, Rdata, Record, RecordType, Zone};
+use grapevine_dns::zone::{Change, Name, Rdata, Record, RecordType, Zone};
+use grapevine_node::node::{Command, DirectEdit, Edit, Ticket};
+use grapevine_node::working_copy::Arrival;
+use grapevine_replication::{EditOrigin, EditSource, EditTerms};
 use rand::RngExt;
 use rand::seq::{IteratorRandom, SliceRandom};
 

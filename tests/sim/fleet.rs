@@ -2,36 +2,36 @@
 
 use std::time::Duration;
 
-use grapevine::membership::MemberState;
-use grapevine::node::{Command, DirectEdit, Edit, NodeStatus, Ticket, Wait};
-use grapevine::replica::{EditOrigin, EditSource, EditTerms};
-use grapevine::zone::{Change, Name};
+use grapevine_dns::zone::{Change, Name};
+use grapevine_membership::swim::MemberState;
+use grapevine_node::node::{Command, DirectEdit, Edit, NodeStatus, Ticket, Wait};
+use grapevine_replication::{EditOrigin, EditSource, EditTerms};
 
 use crate::network::Network;
 use crate::oracle::origin;
 use crate::workload::{a_record, content};
 use crate::world::World;
 
-pub(crate) const ZONE: &str = "corp.example.";
-pub(crate) const SECOND: Duration = Duration::from_secs(1);
+pub const ZONE: &str = "corp.example.";
+pub const SECOND: Duration = Duration::from_secs(1);
 
 /// The machines of a cluster, which all run at first.
-pub(crate) struct Fleet {
-    pub(crate) world: World,
+pub struct Fleet {
+    pub world: World,
     edits: u32,
 }
 
 impl Fleet {
     /// Machines that are not started yet. The first has the zone.
-    pub(crate) fn new(seed: u64, count: usize, network: Network) -> Fleet {
+    pub fn new(seed: u64, count: usize, network: Network) -> Fleet {
         let mut world = World::new(seed, count, network, std::env::var_os("GRAPEVINE_SIM_TRACE").is_some());
         world.machines[0].files.push(content(ZONE, 1));
         Fleet { world, edits: 0 }
     }
 
     /// Starts the nodes one after another, and waits until all know each other.
-    pub(crate) fn form(mut self) -> Fleet {
-        for index in 0..self.len() {
+    pub fn form(mut self) -> Fleet {
+        for index in 0..self.size() {
             self.start(index);
             self.pass(Duration::from_millis(137));
         }
@@ -40,24 +40,24 @@ impl Fleet {
         self
     }
 
-    pub(crate) fn len(&self) -> usize {
+    pub fn size(&self) -> usize {
         self.world.machines.len()
     }
 
     /// Starts a node. The first one is the seed of all others.
-    pub(crate) fn start(&mut self, index: usize) {
+    pub fn start(&mut self, index: usize) {
         self.world.start(index, &[0][..index.min(1)]);
     }
 
     /// Advances the time. Panics if an oracle has found a violation.
-    pub(crate) fn pass(&mut self, time: Duration) {
+    pub fn pass(&mut self, time: Duration) {
         self.world.run_until(self.world.now + time);
         let violations = &self.world.oracle.violations;
         assert!(violations.is_empty(), "{} violations, the first: {}", violations.len(), violations[0]);
     }
 
     /// Advances the time until a fact is true, and returns how long that took.
-    pub(crate) fn until(&mut self, what: &str, limit: Duration, is_so: impl Fn(&Fleet) -> bool) -> Duration {
+    pub fn until(&mut self, what: &str, limit: Duration, is_so: impl Fn(&Fleet) -> bool) -> Duration {
         let began = self.world.now;
         while !is_so(self) {
             let waited = self.world.now - began;
@@ -67,23 +67,23 @@ impl Fleet {
         self.world.now - began
     }
 
-    pub(crate) fn node_status(&self, index: usize) -> NodeStatus {
+    pub fn node_status(&self, index: usize) -> NodeStatus {
         let machine = &self.world.machines[index];
         machine.node.as_ref().expect("the node runs").node_status(machine.clock(self.world.now))
     }
 
     /// The machines whose nodes run.
-    pub(crate) fn running(&self) -> impl Iterator<Item = usize> {
-        (0..self.len()).filter(|index| self.world.machines[*index].is_up())
+    pub fn running(&self) -> impl Iterator<Item = usize> {
+        (0..self.size()).filter(|index| self.world.machines[*index].is_up())
     }
 
     /// The number of members in a state at a node, itself included.
-    pub(crate) fn count(&self, at: usize, state: MemberState) -> usize {
+    pub fn count(&self, at: usize, state: MemberState) -> usize {
         self.node_status(at).members.iter().filter(|member| member.state == state).count()
     }
 
     /// Whether all running nodes find exactly each other alive, and know that they serve the same.
-    pub(crate) fn is_whole(&self) -> bool {
+    pub fn is_whole(&self) -> bool {
         let running = self.running().count();
         self.running().all(|at| {
             let node_status = self.node_status(at);
@@ -93,7 +93,7 @@ impl Fleet {
     }
 
     /// Adds a new name on a node. Returns it with the ticket of the command.
-    pub(crate) fn edit(&mut self, at: usize, wait: Option<Wait>) -> (Name, Ticket) {
+    pub fn edit(&mut self, at: usize, wait: Option<Wait>) -> (Name, Ticket) {
         self.edits += 1;
         let record = a_record(&origin(ZONE), &format!("added{}", self.edits), self.edits);
         let (owner, ticket) = (record.owner.clone(), Ticket(self.edits.into()));
@@ -105,7 +105,7 @@ impl Fleet {
     }
 
     /// The number of nodes that serve a name.
-    pub(crate) fn serving(&self, owner: &Name) -> usize {
+    pub fn serving(&self, owner: &Name) -> usize {
         let zone = origin(ZONE);
         let zones = self.world.machines.iter().filter_map(|machine| machine.served.get(&zone));
         zones.filter(|zone| zone.get(owner.as_wire()).is_some()).count()

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use foca::{AccumulatingRuntime, Foca, Header, Member, Message, Timer};
-use grapevine::codec::encode;
-use grapevine::membership::{Identity, PacketCodec, foca_config, process_id};
+use grapevine_dns::codec::encode;
+use grapevine_membership::swim::{Identity, PacketCodec, foca_config, process_id};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 

@@ -7,14 +7,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use grapevine::replica::{
+use grapevine_dns::zone::{Name, RecordKey, RecordType, catalog_name};
+use grapevine_replication::{
     Batch, Dot, IncarnationId, Summary, VersionVector, Write, ZoneReplica, ZoneState, catalog_genesis,
 };
-use grapevine::zone::{Name, RecordKey, RecordType, catalog_name};
 
 /// The state of a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Fate {
+pub enum Fate {
     /// It is on its way to disk.
     Asked,
     /// The client was told that it is stored.
@@ -32,7 +32,7 @@ struct Entry {
 
 /// Whether a statement is true, as far as the ledger can tell.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Verdict {
+pub enum Verdict {
     Yes,
     No,
     Either,
@@ -53,7 +53,7 @@ struct Genesis {
     refresh: u32,
 }
 
-pub(crate) struct Ledger {
+pub struct Ledger {
     entries: Vec<Entry>,
     by_dot: BTreeMap<(IncarnationId, Dot), Vec<usize>>,
     /// The batches of a request. A node makes and stores them together.
@@ -88,7 +88,7 @@ impl Default for Ledger {
 
 impl Ledger {
     /// Records the batches that a node is about to store, if it has made them. Returns the new ones.
-    pub(crate) fn staged(&mut self, machine: usize, name: &str, writes: &[Write]) -> Vec<Arc<Batch>> {
+    pub fn staged(&mut self, machine: usize, name: &str, writes: &[Write]) -> Vec<Arc<Batch>> {
         let (mut news, first) = (Vec::new(), self.entries.len());
         for write in writes {
             match write {
@@ -157,7 +157,7 @@ impl Ledger {
     }
 
     /// An edit without a client counts as acknowledged once it is on disk.
-    pub(crate) fn stored(&mut self, writes: &[Write]) {
+    pub fn stored(&mut self, writes: &[Write]) {
         for write in writes {
             let Write::Journal { batch, .. } = write else { continue };
             let Some(same_dot) = self.by_dot.get(&(batch.incarnation, batch.dot)) else { continue };
@@ -171,7 +171,7 @@ impl Ledger {
     }
 
     /// The client of an edit was told the result. Returns the batch.
-    pub(crate) fn settle(&mut self, ticket: u64, stored: bool) -> Option<Arc<Batch>> {
+    pub fn settle(&mut self, ticket: u64, stored: bool) -> Option<Arc<Batch>> {
         let batches = self.by_ticket.get(&ticket)?;
         for index in batches {
             self.entries[*index].fate = if stored { Fate::Acknowledged } else { Fate::Unsure };
@@ -180,7 +180,7 @@ impl Ledger {
     }
 
     /// A machine has ended: its pending edits can appear or not.
-    pub(crate) fn ended(&mut self, machine: usize) {
+    pub fn ended(&mut self, machine: usize) {
         for entry in self.entries.iter_mut().filter(|entry| entry.machine == machine && entry.fate == Fate::Asked) {
             entry.fate = Fate::Unsure;
         }
@@ -188,7 +188,7 @@ impl Ledger {
 
     /// Disks are lost. Batches that no other disk has are not expected any more. Returns the number of acknowledged
     /// edits among them.
-    pub(crate) fn only_these_remain(&mut self, disks: &[Vec<Summary>]) -> u64 {
+    pub fn only_these_remain(&mut self, disks: &[Vec<Summary>]) -> u64 {
         let mut lost = 0;
         for entry in &mut self.entries {
             if entry.fate == Fate::Acknowledged && !disks.iter().any(|held| is_in(&entry.batch, held)) {
@@ -200,7 +200,7 @@ impl Ledger {
     }
 
     /// Whether a record exists in a state with the batches of `version`.
-    pub(crate) fn is_live(&self, incarnation: IncarnationId, key: &RecordKey, version: &VersionVector) -> Verdict {
+    pub fn is_live(&self, incarnation: IncarnationId, key: &RecordKey, version: &VersionVector) -> Verdict {
         let none = Touched::default();
         let touched = self.by_record.get(&(incarnation, key.clone())).unwrap_or(&none);
         let within = |index: &&usize| version.contains(self.entries[**index].batch.dot);
@@ -233,7 +233,7 @@ impl Ledger {
     /// A record of a request that two nodes carried out, and that was removed by edits which had seen only one of the two
     /// additions. It must not be live because of the other addition, as long as a node `knows` the two as batches. After
     /// an exchange of whole states no node may.
-    pub(crate) fn returned(
+    pub fn returned(
         &self,
         incarnation: IncarnationId,
         version: &VersionVector,
@@ -267,20 +267,24 @@ impl Ledger {
 
     /// Whether this incarnation was deleted. Then a node that did not know can list it again, and nothing is expected
     /// of its edits.
-    pub(crate) fn has_ended(&self, incarnation: IncarnationId) -> bool {
+    pub fn has_ended(&self, incarnation: IncarnationId) -> bool {
         self.ended.contains(&incarnation)
     }
 
     /// Every incarnation that ever began.
-    pub(crate) fn incarnations(&self) -> impl Iterator<Item = IncarnationId> {
+    pub fn incarnations(&self) -> impl Iterator<Item = IncarnationId> {
         self.genesis.keys().copied()
     }
 
     /// Every record that was ever in a zone.
-    pub(crate) fn records(&self, incarnation: IncarnationId) -> BTreeSet<&RecordKey> {
+    pub fn records(&self, incarnation: IncarnationId) -> BTreeSet<&RecordKey> {
         let least = (
             incarnation,
-            RecordKey { owner: Name::root(), rtype: RecordType(0), rdata: grapevine::zone::Rdata::new([].as_slice()) },
+            RecordKey {
+                owner: Name::root(),
+                rtype: RecordType(0),
+                rdata: grapevine_dns::zone::Rdata::new([].as_slice()),
+            },
         );
         let touched = self.by_record.range(least..).map(|(key, _)| key);
         let touched = touched.take_while(|(other, _)| *other == incarnation).map(|(_, key)| key);
@@ -288,7 +292,7 @@ impl Ledger {
     }
 
     /// Whether an RRset can have a TTL: one that was written, and that no acknowledged write has replaced.
-    pub(crate) fn may_have_ttl(
+    pub fn may_have_ttl(
         &self,
         incarnation: IncarnationId,
         owner: &Name,
@@ -306,7 +310,7 @@ impl Ledger {
     }
 
     /// The same for the refresh time of the SOA record.
-    pub(crate) fn may_have_refresh(&self, incarnation: IncarnationId, refresh: u32, version: &VersionVector) -> bool {
+    pub fn may_have_refresh(&self, incarnation: IncarnationId, refresh: u32, version: &VersionVector) -> bool {
         let first = self.genesis.get(&incarnation).is_some_and(|genesis| genesis.refresh == refresh);
         let writes = self.refreshes.get(&incarnation);
         self.may_stand(incarnation, first, writes, version, |batch| batch.soa.refresh == Some(refresh))
@@ -346,7 +350,7 @@ fn listed_incarnation(key: &RecordKey) -> Option<IncarnationId> {
 }
 
 /// All live records of a zone, served or shadowed, and the replica's own marks, without the SOA.
-pub(crate) fn live_records(zone: &ZoneReplica) -> BTreeSet<RecordKey> {
+pub fn live_records(zone: &ZoneReplica) -> BTreeSet<RecordKey> {
     let mut live = BTreeSet::new();
     for node in zone.snapshot().iter() {
         let owner = node.name();
@@ -354,7 +358,7 @@ pub(crate) fn live_records(zone: &ZoneReplica) -> BTreeSet<RecordKey> {
             live.extend(set.rdatas().map(|rdata| RecordKey {
                 owner: owner.clone(),
                 rtype: set.rtype,
-                rdata: grapevine::zone::Rdata::new(rdata),
+                rdata: grapevine_dns::zone::Rdata::new(rdata),
             }));
         }
     }

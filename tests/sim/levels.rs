@@ -4,20 +4,18 @@
 
 use std::time::Duration;
 
-use grapevine::node::{Command, NodeStatus};
-use grapevine::registry::TABLES;
-use grapevine::system_tables::{ClusterLevel, LEVEL, LOWEST_LEVEL};
-use grapevine::tables::Tables;
-use grapevine::zone::{Change, catalog_name};
+use grapevine_configuration::registry::TABLES;
+use grapevine_configuration::system_tables::{ClusterLevel, LEVEL, LOWEST_LEVEL};
+use grapevine_configuration::tables::Tables;
+use grapevine_dns::zone::{Change, catalog_name};
+use grapevine_node::node::{Command, NodeStatus};
 use rand::RngExt;
 use rand::seq::SliceRandom;
 
-use crate::network::Network;
 use crate::oracle::origin;
 use crate::poison::MALFORMED;
 use crate::script::{PEACE, Run};
 use crate::workload::a_record;
-use crate::world::World;
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -129,24 +127,5 @@ impl Run {
         if has_edit || self.level(old) == LEVEL || upgraded.iter().any(lists_it) {
             self.world.oracle.violations.push(format!("node {old} is admitted below level {LEVEL}"));
         }
-    }
-}
-
-#[test]
-fn new_nodes_that_find_only_each_other_at_first_do_not_expel_the_old_members_of_their_seed() {
-    let mut world = World::new(1, 4, Network::good(), false);
-    world.machines[1].is_old = true;
-    world.start(0, &[]);
-    world.start(1, &[0]);
-    // The node with the lower address starts the new cluster, and only the other one knows the seed.
-    world.network.cut(3, 0);
-    world.start(2, &[3]);
-    world.start(3, &[0, 2]);
-    world.run_until(30 * SECOND);
-    world.network.heal();
-    world.run_until(200 * SECOND);
-    for machine in &world.machines {
-        let status = machine.node.as_ref().expect("it runs").node_status(machine.clock(world.now));
-        assert_eq!((status.level, status.names_alive().count()), (LOWEST_LEVEL, 4), "{}", machine.name);
     }
 }

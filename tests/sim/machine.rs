@@ -5,75 +5,75 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use grapevine::gossip::Freshness;
-use grapevine::node::{InboundId, Node, RequestId, Ticket};
-use grapevine::zone::{ZoneContent, ZoneSet};
+use grapevine_dns::clock::Now;
+use grapevine_dns::zone::{ZoneContent, ZoneSet};
+use grapevine_membership::freshness::Freshness;
+use grapevine_node::node::{InboundId, Node, RequestId, Ticket};
+use grapevine_replication::{IncarnationId, Replica, VersionHash};
 use rand::RngExt;
 use rand::rngs::StdRng;
 
 use crate::desk::Desk;
 use crate::disk::{Disk, Fault};
 use crate::network::addr_of;
-use grapevine::clock::Now;
-use grapevine::replica::{IncarnationId, Replica, VersionHash};
 
 /// The time at which every simulation begins, in milliseconds since 1970.
 const EPOCH_MS: i64 = 1_790_000_000_000;
 
 /// The role of a machine in the cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Standing {
+pub enum Standing {
     /// It is a member, or will be one again after its next start.
     Member,
     /// It will never come back.
     Gone,
 }
 
-pub(crate) struct Machine {
-    pub(crate) node: Option<Node>,
-    pub(crate) standing: Standing,
+pub struct Machine {
+    pub node: Option<Node>,
+    pub standing: Standing,
     /// Whether it runs the previous release.
-    pub(crate) is_old: bool,
+    pub is_old: bool,
     /// Whether its present process looks for a cluster, and whether it had members before its start.
-    pub(crate) joins: bool,
-    pub(crate) had_peers: bool,
-    pub(crate) name: String,
-    pub(crate) addr: SocketAddr,
-    pub(crate) served: Arc<ZoneSet>,
+    pub joins: bool,
+    pub had_peers: bool,
+    pub name: String,
+    pub addr: SocketAddr,
+    pub served: Arc<ZoneSet>,
     /// The zone files at its start.
-    pub(crate) files: Vec<ZoneContent>,
+    pub files: Vec<ZoneContent>,
     /// Whether a node has written them.
-    pub(crate) has_markers: bool,
+    pub has_markers: bool,
     /// Its zone files and their users, in runs with people.
-    pub(crate) desk: Option<Desk>,
+    pub desk: Option<Desk>,
     /// The number of starts. Events for an earlier run of the process are dropped.
-    pub(crate) run: u64,
+    pub run: u64,
     /// Decides which datagrams its present process accepts.
-    pub(crate) freshness: Freshness,
-    pub(crate) clock_skew_ms: i64,
+    pub freshness: Freshness,
+    pub clock_skew_ms: i64,
     /// Nothing happens on it before this time, as while a process is stopped.
-    pub(crate) paused_until: Duration,
+    pub paused_until: Duration,
     /// Its messages wait until this time in both directions, while its timers run: a process without enough CPU time.
-    pub(crate) blocked_until: Duration,
+    pub blocked_until: Duration,
     /// The delay of everything that reaches it.
-    pub(crate) lag: Duration,
-    pub(crate) disk: Disk,
-    pub(crate) disk_fault: Fault,
-    pub(crate) disk_is_slow: bool,
-    pub(crate) disk_busy_until: Duration,
-    pub(crate) disk_answers_until: Duration,
+    pub lag: Duration,
+    pub disk: Disk,
+    pub disk_fault: Fault,
+    pub disk_is_slow: bool,
+    pub disk_busy_until: Duration,
+    pub disk_answers_until: Duration,
     /// An earlier copy of its disk.
-    pub(crate) backup: Option<Disk>,
+    pub backup: Option<Disk>,
     /// The time of its next timer, and how often that has been set.
-    pub(crate) tick_at: Option<Duration>,
-    pub(crate) tick_number: u64,
-    pub(crate) inbound: BTreeMap<InboundId, (usize, u64, RequestId)>,
+    pub tick_at: Option<Duration>,
+    pub tick_number: u64,
+    pub inbound: BTreeMap<InboundId, (usize, u64, RequestId)>,
     /// Commands that its present process has not answered.
-    pub(crate) unanswered: BTreeSet<Ticket>,
+    pub unanswered: BTreeSet<Ticket>,
 }
 
 impl Machine {
-    pub(crate) fn new(index: usize, rng: &mut StdRng) -> Machine {
+    pub fn new(index: usize, rng: &mut StdRng) -> Machine {
         Machine {
             node: None,
             standing: Standing::Member,
@@ -105,20 +105,20 @@ impl Machine {
         }
     }
 
-    pub(crate) fn clock(&self, now: Duration) -> Now {
+    pub fn clock(&self, now: Duration) -> Now {
         Now { mono: now, wall_ms: (EPOCH_MS + now.as_millis() as i64 + self.clock_skew_ms) as u64 }
     }
 
-    pub(crate) fn is_up(&self) -> bool {
+    pub fn is_up(&self) -> bool {
         self.node.is_some()
     }
 
-    pub(crate) fn is_member(&self) -> bool {
+    pub fn is_member(&self) -> bool {
         self.standing == Standing::Member
     }
 
     /// The versions that it knows to have been served with some serial, here or elsewhere.
-    pub(crate) fn points(&self) -> Vec<(IncarnationId, VersionHash)> {
+    pub fn points(&self) -> Vec<(IncarnationId, VersionHash)> {
         let of = |replica: &Replica| {
             let zones = replica.summaries().into_iter().filter_map(|summary| replica.get(summary.incarnation));
             let points = zones.flat_map(|zone| {
@@ -134,7 +134,7 @@ impl Machine {
     }
 
     /// How long the disk takes for one group.
-    pub(crate) fn write_time(&self, rng: &mut StdRng) -> Duration {
+    pub fn write_time(&self, rng: &mut StdRng) -> Duration {
         match self.disk_is_slow {
             true => Duration::from_millis(rng.random_range(100..1500)),
             false => Duration::from_micros(rng.random_range(100..8000)),
@@ -142,7 +142,7 @@ impl Machine {
     }
 
     /// Ends all its faults.
-    pub(crate) fn mend(&mut self) {
+    pub fn mend(&mut self) {
         self.disk_fault = Fault::None;
         self.disk.capacity = None;
         self.disk_is_slow = false;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use grapevine::membership::MemberState;
-use grapevine::node::{Command, Edit, Ticket, Wait, WaitFor};
-use grapevine::replica::{EditOrigin, EditSource};
-use grapevine::zone::Change;
+use grapevine_dns::zone::Change;
+use grapevine_membership::swim::MemberState;
+use grapevine_node::node::{Command, Edit, Ticket, Wait, WaitFor};
+use grapevine_replication::{EditOrigin, EditSource};
 
 use crate::fleet::{Fleet, SECOND, ZONE};
 use crate::network::{Filter, Network};
@@ -18,7 +18,7 @@ const FAULTY: usize = NODES - 1;
 
 /// Runs a test on a LAN and on a WAN. `GRAPEVINE_SIM_SEEDS` asks for more clusters.
 fn with_clusters(test: impl Fn(&mut Fleet)) {
-    for seed in 0..crate::number("GRAPEVINE_SIM_SEEDS").map_or(2, |seeds| (seeds / 40).clamp(2, 200)) {
+    for seed in 0..crate::runs::number("GRAPEVINE_SIM_SEEDS").map_or(2, |seeds| (seeds / 40).clamp(2, 200)) {
         println!("seed {seed}");
         let mut network = Network::good();
         network.is_wan = seed % 2 == 1;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use grapevine::zone::ZoneContent;
+use grapevine_dns::zone::ZoneContent;
 use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
 
@@ -22,7 +22,7 @@ const YEAR: i64 = 365 * 24 * HOUR;
 
 /// One kind of fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Nemesis {
+pub enum Nemesis {
     Crash,
     CrashWhileWriting,
     DiskFull,
@@ -62,7 +62,7 @@ pub(crate) enum Nemesis {
 use Nemesis::*;
 
 /// Each with its name in the report and its relative frequency.
-pub(crate) const ALL: &[(Nemesis, &str, u32)] = &[
+pub const ALL: &[(Nemesis, &str, u32)] = &[
     (Crash, "crashes", 20),
     (CrashWhileWriting, "crashes while writing", 10),
     (DiskFull, "disks full", 6),
@@ -101,7 +101,7 @@ pub(crate) const ALL: &[(Nemesis, &str, u32)] = &[
 
 impl Run {
     /// Causes one of the faults of this run.
-    pub(crate) fn strike(&mut self) {
+    pub fn strike(&mut self) {
         let chosen = self.nemeses.choose_weighted(&mut self.world.rng, |(_, _, weight)| *weight);
         let Ok(&(nemesis, name, _)) = chosen else { return };
         if self.do_harm(nemesis).is_some() {
@@ -173,7 +173,7 @@ impl Run {
         (0..self.world.machines.len()).filter(up).choose(&mut self.world.rng)
     }
 
-    pub(crate) fn crash(&mut self, index: usize) {
+    pub fn crash(&mut self, index: usize) {
         self.world.crash(index);
         self.down.insert(index);
     }
@@ -195,7 +195,7 @@ impl Run {
     }
 
     /// Splits the network into two random parts.
-    pub(crate) fn split(&mut self, both_ways: bool) {
+    pub fn split(&mut self, both_ways: bool) {
         let side: Vec<bool> = self.world.machines.iter().map(|_| self.world.rng.random_bool(0.5)).collect();
         for a in 0..side.len() {
             for b in 0..side.len() {
@@ -348,7 +348,7 @@ impl Run {
         }
         let machine = &self.world.machines[index];
         let replica = machine.node.as_ref()?.replica();
-        let applied = |batch: &&std::sync::Arc<grapevine::replica::Batch>| {
+        let applied = |batch: &&std::sync::Arc<grapevine_replication::Batch>| {
             replica.get(batch.incarnation).is_some_and(|zone| zone.state().version().contains(batch.dot))
         };
         let like = machine.disk.batches().filter(applied).choose(&mut self.world.rng)?.clone();
@@ -379,7 +379,7 @@ impl Run {
             } else {
                 let zone = origin("corp.example.");
                 let record = a_record(&zone, "deployed", self.deployed);
-                self.submit(index, &zone, vec![grapevine::zone::Change::Add(record)], None);
+                self.submit(index, &zone, vec![grapevine_dns::zone::Change::Add(record)], None);
             }
         }
     }
@@ -429,7 +429,7 @@ impl Run {
     }
 
     /// The machine that was away returns after a month.
-    pub(crate) fn end_absence(&mut self) {
+    pub fn end_absence(&mut self) {
         if let Some((index, _)) = self.absent.take() {
             self.world.skip(ABSENCE);
             self.start(index);
@@ -439,12 +439,12 @@ impl Run {
 
 impl Nemesis {
     /// Whether it can lose data that is on one disk only.
-    pub(crate) fn loses_disks(self) -> bool {
+    pub fn loses_disks(self) -> bool {
         matches!(self, PutBack | EmptyDisk | RestoreElsewhere | Leave | DieForGood)
     }
 
     /// Whether it makes nodes report errors of other nodes.
-    pub(crate) fn poisons(self) -> bool {
+    pub fn poisons(self) -> bool {
         matches!(self, Garbage | IllegalBatch | ForgedBatch | SpoiltAnswers)
     }
 }

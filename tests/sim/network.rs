@@ -9,25 +9,25 @@ use rand::rngs::StdRng;
 
 /// The behaviour of the network.
 #[derive(Clone, Debug)]
-pub(crate) struct Network {
-    pub(crate) loss: f64,
-    pub(crate) duplication: f64,
-    pub(crate) delay: Duration,
+pub struct Network {
+    pub loss: f64,
+    pub duplication: f64,
+    pub delay: Duration,
     /// The random part of each message's delay, which changes the order of messages.
-    pub(crate) jitter: Duration,
+    pub jitter: Duration,
     /// Pairs of machines. The second one does not receive anything from the first.
     cut: BTreeSet<(usize, usize)>,
     /// Connections that are interrupted again and again, with the length of each phase.
     flapping: BTreeMap<(usize, usize), Duration>,
     /// The machines with a fault in front of their interface.
-    pub(crate) filters: BTreeMap<usize, Filter>,
+    pub filters: BTreeMap<usize, Filter>,
     /// Whether the machines are spread over [`REGIONS`].
-    pub(crate) is_wan: bool,
+    pub is_wan: bool,
 }
 
 /// A fault that affects all traffic of one machine.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(crate) enum Filter {
+pub enum Filter {
     /// Nothing arrives at the machine.
     Deaf,
     /// Nothing leaves the machine.
@@ -49,7 +49,7 @@ const REGIONS: [[u64; 5]; 5] =
 
 impl Network {
     /// One of the networks that a seed can select, from a LAN to bad radio.
-    pub(crate) fn of(seed: u64) -> Network {
+    pub fn of(seed: u64) -> Network {
         Network {
             loss: [0.0, 0.01, 0.1, 0.3][(seed / 5 % 4) as usize],
             duplication: [0.0, 0.05, 0.3][(seed / 20 % 3) as usize],
@@ -59,7 +59,7 @@ impl Network {
     }
 
     /// A LAN.
-    pub(crate) fn good() -> Network {
+    pub fn good() -> Network {
         Network {
             loss: 0.0,
             duplication: 0.0,
@@ -72,34 +72,34 @@ impl Network {
         }
     }
 
-    pub(crate) fn cut(&mut self, from: usize, to: usize) {
+    pub fn cut(&mut self, from: usize, to: usize) {
         self.cut.insert((from, to));
     }
 
     /// Interrupts both directions between two machines again and again.
-    pub(crate) fn flap(&mut self, a: usize, b: usize, period: Duration) {
+    pub fn flap(&mut self, a: usize, b: usize, period: Duration) {
         self.flapping.insert((a, b), period);
         self.flapping.insert((b, a), period);
     }
 
-    pub(crate) fn heal(&mut self) {
+    pub fn heal(&mut self) {
         self.cut.clear();
         self.flapping.clear();
         self.filters.clear();
     }
 
     /// The links that do not work, or not all the time.
-    pub(crate) fn broken_links(&self) -> impl Iterator<Item = (usize, usize)> {
+    pub fn broken_links(&self) -> impl Iterator<Item = (usize, usize)> {
         self.cut.iter().chain(self.flapping.keys()).copied()
     }
 
     /// Whether no path of a machine works. A path works as long as its streams do.
-    pub(crate) fn is_impaired(&self, machine: usize) -> bool {
+    pub fn is_impaired(&self, machine: usize) -> bool {
         self.filters.get(&machine).is_some_and(|filter| !matches!(filter, Filter::Datagrams(_)))
     }
 
     /// The probability that a datagram of this length is lost on a path.
-    pub(crate) fn datagram_loss(&self, from: usize, to: usize, len: usize) -> f64 {
+    pub fn datagram_loss(&self, from: usize, to: usize, len: usize) -> f64 {
         let loss = |filter: &Filter| match *filter {
             Filter::Datagrams(most) if len > most => 1.0,
             Filter::Loss(loss) => loss,
@@ -109,7 +109,7 @@ impl Network {
     }
 
     /// The probability that a stream fails on a path although both directions reach. Streams retransmit.
-    pub(crate) fn stream_loss(&self, from: usize, to: usize) -> f64 {
+    pub fn stream_loss(&self, from: usize, to: usize) -> f64 {
         let loss = |filter: &Filter| match *filter {
             Filter::Streams => 1.0,
             Filter::Loss(loss) => loss,
@@ -119,27 +119,27 @@ impl Network {
     }
 
     /// Whether a message that `from` sends now reaches `to`.
-    pub(crate) fn reaches(&self, from: usize, to: usize, now: Duration) -> bool {
+    pub fn reaches(&self, from: usize, to: usize, now: Duration) -> bool {
         let up = |period: &Duration| (now.as_micros() / period.as_micros()).is_multiple_of(2);
         let is_filtered = matches!(self.filters.get(&from), Some(Filter::Mute | Filter::CutOff))
             || matches!(self.filters.get(&to), Some(Filter::Deaf | Filter::CutOff));
         !is_filtered && !self.cut.contains(&(from, to)) && self.flapping.get(&(from, to)).is_none_or(up)
     }
 
-    pub(crate) fn delay(&self, from: usize, to: usize, rng: &mut StdRng) -> Duration {
+    pub fn delay(&self, from: usize, to: usize, rng: &mut StdRng) -> Duration {
         let distance_ms = if self.is_wan { REGIONS[from % REGIONS.len()][to % REGIONS.len()] } else { 0 };
         Duration::from_millis(distance_ms) + self.delay + self.jitter.mul_f64(rng.random::<f64>().powi(3))
     }
 }
 
 /// The address of a machine: its index in 10.0.0.0/8.
-pub(crate) fn addr_of(index: usize) -> SocketAddr {
+pub fn addr_of(index: usize) -> SocketAddr {
     let ip = Ipv4Addr::from_bits((10 << 24) + index as u32 + 1);
     SocketAddr::from((ip, 7946))
 }
 
 /// The machine with this address.
-pub(crate) fn index_of(addr: SocketAddr) -> Option<usize> {
+pub fn index_of(addr: SocketAddr) -> Option<usize> {
     let IpAddr::V4(ip) = addr.ip() else { return None };
     usize::try_from(ip.to_bits().checked_sub((10 << 24) + 1)?).ok()
 }

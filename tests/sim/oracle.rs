@@ -3,25 +3,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use grapevine::node::{Applied, Ticket};
-use grapevine::zone::{Change, Name, RecordType, Zone, ZoneSet};
+use grapevine_dns::zone::{Change, Name, RecordType, Zone, ZoneSet, catalog_name};
+use grapevine_node::node::{Applied, Ticket};
+use grapevine_replication::{
+    Dot, HistoryPage, HistoryQuery, IncarnationId, Replica, Summary, VersionHash, VersionVector, Write, ZoneReplica,
+};
 
 use crate::agreement::Agreement;
 use crate::ledger::{Ledger, Verdict, live_records};
 use crate::people::Saves;
 use crate::secondary::Secondary;
 use crate::versions::Versions;
-use grapevine::replica::{
-    Dot, HistoryPage, HistoryQuery, IncarnationId, Replica, Summary, VersionHash, VersionVector, Write, ZoneReplica,
-};
-use grapevine::zone::catalog_name;
 
 /// One in this many snapshots is compared with the ledger record by record.
 const CHECK_ONE_IN: u64 = 8;
 
 #[derive(Default)]
-pub(crate) struct Oracle {
-    pub(crate) ledger: Ledger,
+pub struct Oracle {
+    pub ledger: Ledger,
     /// The changes that clients have requested, without a result yet.
     requested: BTreeMap<Ticket, Vec<Change>>,
     /// Edits without a result yet.
@@ -31,32 +30,32 @@ pub(crate) struct Oracle {
     /// The highest serial that a client was told, by incarnation.
     told: BTreeMap<IncarnationId, u64>,
     published: u64,
-    pub(crate) agreement: Agreement,
-    pub(crate) secondary: Secondary,
-    pub(crate) versions: Versions,
+    pub agreement: Agreement,
+    pub secondary: Secondary,
+    pub versions: Versions,
     /// The beginnings of alarms that the faults of the run cause.
-    pub(crate) provoked: Vec<&'static str>,
-    pub(crate) alarms: BTreeMap<&'static str, u64>,
-    pub(crate) acknowledged: u64,
-    pub(crate) refused: u64,
+    pub provoked: Vec<&'static str>,
+    pub alarms: BTreeMap<&'static str, u64>,
+    pub acknowledged: u64,
+    pub refused: u64,
     /// Acknowledged edits that were lost with the only disks that had them.
-    pub(crate) gone_with_disks: u64,
+    pub gone_with_disks: u64,
     /// Incarnations that were lost with the only disks that had them.
     lost_incarnations: BTreeSet<IncarnationId>,
-    pub(crate) violations: Vec<String>,
+    pub violations: Vec<String>,
     /// The records that people and tools had seen when they saved zone files.
-    pub(crate) saves: Saves,
+    pub saves: Saves,
 }
 
 impl Oracle {
     /// A client requests changes.
-    pub(crate) fn ask(&mut self, ticket: Ticket, changes: &[Change]) {
+    pub fn ask(&mut self, ticket: Ticket, changes: &[Change]) {
         self.requested.insert(ticket, changes.to_vec());
         self.edits.insert(ticket);
     }
 
     /// A node is about to store something.
-    pub(crate) fn staged(&mut self, machine: usize, name: &str, writes: &[Write]) {
+    pub fn staged(&mut self, machine: usize, name: &str, writes: &[Write]) {
         self.saves.staged(writes);
         for batch in self.ledger.staged(machine, name, writes) {
             self.violations.extend(self.saves.wrong(&batch));
@@ -82,12 +81,12 @@ impl Oracle {
     }
 
     /// The disk has stored something.
-    pub(crate) fn stored(&mut self, writes: &[Write]) {
+    pub fn stored(&mut self, writes: &[Write]) {
         self.ledger.stored(writes);
     }
 
     /// A client gets the result of its edit.
-    pub(crate) fn done(&mut self, ticket: Ticket, result: Option<Applied>) {
+    pub fn done(&mut self, ticket: Ticket, result: Option<Applied>) {
         match result {
             Some(_) => self.acknowledged += 1,
             None => self.refused += 1,
@@ -114,28 +113,28 @@ impl Oracle {
     }
 
     /// A machine's process ended.
-    pub(crate) fn ended(&mut self, machine: usize) {
+    pub fn ended(&mut self, machine: usize) {
         self.ledger.ended(machine);
     }
 
     /// A machine has another disk, so it can serve older versions than before.
-    pub(crate) fn went_back(&mut self, machine: usize) {
+    pub fn went_back(&mut self, machine: usize) {
         self.serials.retain(|(other, _), _| *other != machine);
     }
 
     /// A machine's disk and its content are lost. Others know that these versions were served.
-    pub(crate) fn disk_is_lost(&mut self, machine: usize, known: &BTreeSet<(IncarnationId, VersionHash)>) {
+    pub fn disk_is_lost(&mut self, machine: usize, known: &BTreeSet<(IncarnationId, VersionHash)>) {
         self.secondary.disk_is_lost(machine, known);
     }
 
     /// Whether no machine may have a listed incarnation. Either it was on lost disks, or all machines have deleted it, and one
     /// crashed before it knew that its own listing was stored. `grapevine conflict list` shows such a listing.
-    pub(crate) fn may_be_held_by_nobody(&self, incarnation: IncarnationId) -> bool {
+    pub fn may_be_held_by_nobody(&self, incarnation: IncarnationId) -> bool {
         self.lost_incarnations.contains(&incarnation) || self.ledger.has_ended(incarnation)
     }
 
     /// These are all existing disks.
-    pub(crate) fn only_these_remain(&mut self, disks: &[Vec<Summary>]) {
+    pub fn only_these_remain(&mut self, disks: &[Vec<Summary>]) {
         self.gone_with_disks += self.ledger.only_these_remain(disks);
         let held: BTreeSet<IncarnationId> = disks.iter().flatten().map(|held| held.incarnation).collect();
         self.lost_incarnations.extend(self.ledger.incarnations().filter(|incarnation| !held.contains(incarnation)));
@@ -143,7 +142,7 @@ impl Oracle {
     }
 
     /// A node reports an alarm.
-    pub(crate) fn alarm(&mut self, machine: usize, message: &str) {
+    pub fn alarm(&mut self, machine: usize, message: &str) {
         if let Some(known) = self.provoked.iter().find(|known| message.contains(**known)) {
             *self.alarms.entry(known).or_default() += 1;
         } else if !message.contains("cannot be stored") {
@@ -151,7 +150,7 @@ impl Oracle {
         }
     }
 
-    pub(crate) fn published(&mut self, machine: usize, replica: &Replica, before: &ZoneSet, after: &ZoneSet) {
+    pub fn published(&mut self, machine: usize, replica: &Replica, before: &ZoneSet, after: &ZoneSet) {
         for zone in after.iter_in_tests() {
             if before.get(zone.origin()).is_some_and(|old| Arc::ptr_eq(old, zone)) {
                 continue;
@@ -188,7 +187,7 @@ impl Oracle {
     }
 
     /// Whether a zone has exactly the records that the ledger expects at its version.
-    pub(crate) fn check_against_book(&mut self, machine: usize, zone: &ZoneReplica) {
+    pub fn check_against_book(&mut self, machine: usize, zone: &ZoneReplica) {
         let (state, live) = (zone.state(), live_records(zone));
         let (incarnation, version, origin) = (state.incarnation(), state.version(), state.zone());
         if self.ledger.has_ended(incarnation) {
@@ -223,7 +222,7 @@ impl Oracle {
     }
 
     /// A record that a repeated request has brought back to a zone.
-    pub(crate) fn returned(&self, zone: &ZoneReplica, knows: impl Fn([Dot; 2]) -> bool) -> Option<String> {
+    pub fn returned(&self, zone: &ZoneReplica, knows: impl Fn([Dot; 2]) -> bool) -> Option<String> {
         let (incarnation, version) = (zone.state().incarnation(), zone.state().version());
         if self.ledger.has_ended(incarnation) {
             return None;
@@ -233,7 +232,7 @@ impl Oracle {
     }
 
     /// Whether serials are at least as high as clients were told.
-    pub(crate) fn check_told(&mut self, replica: &Replica) {
+    pub fn check_told(&mut self, replica: &Replica) {
         for (incarnation, told) in &self.told {
             let Some(zone) = replica.get(*incarnation) else { continue };
             let (origin, serial) = (zone.state().zone(), zone.state().serial());
@@ -248,7 +247,7 @@ impl Oracle {
     /// Whether nodes have reported all serials that the secondary saw with two contents. Two incarnations of a name are
     /// reported as a conflict instead. There is no report for a deleted incarnation, or for content that was lost with
     /// the only disk.
-    pub(crate) fn check_untold(&mut self, replica: &Replica) {
+    pub fn check_untold(&mut self, replica: &Replica) {
         for seen in self.secondary.unrecorded() {
             let [(first, _), (second, _)] = &seen.contents;
             let is_conflict = first != second && replica.catalog().of(&seen.origin).count() > 1;
@@ -265,7 +264,7 @@ impl Oracle {
     }
 
     /// The secondary transfers a zone from a machine with this history.
-    pub(crate) fn transfer(
+    pub fn transfer(
         &mut self,
         machine: usize,
         replica: &Replica,
@@ -282,7 +281,7 @@ impl Oracle {
 }
 
 /// The incarnation in a snapshot, if the replica still has that version.
-pub(crate) fn replica_of<'a>(replica: &'a Replica, zone: &Zone) -> Option<&'a ZoneReplica> {
+pub fn replica_of<'a>(replica: &'a Replica, zone: &Zone) -> Option<&'a ZoneReplica> {
     let catalog = replica.get(replica.catalog_id()).filter(|catalog| catalog.state().zone() == zone.origin());
     catalog.or_else(|| replica.serving(zone.origin())).filter(|held| held.state().version().hash() == zone.version())
 }
@@ -304,6 +303,6 @@ fn illegal(zone: &Zone) -> Option<String> {
 }
 
 /// The name of one of the run's zones.
-pub(crate) fn origin(text: &str) -> Name {
+pub fn origin(text: &str) -> Name {
     text.parse().expect("a name")
 }

@@ -3,10 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use grapevine::replica::{Batch, EditOrigin, VersionHash, Write};
-use grapevine::report::Decision;
-use grapevine::working_copy::{Arrival, Text};
-use grapevine::zone::{Name, RecordKey, RecordType, Zone, ZoneContent, catalog_name};
+use grapevine_dns::zone::{Name, RecordKey, RecordType, Zone, ZoneContent, catalog_name};
+use grapevine_membership::report::Decision;
+use grapevine_node::working_copy::{Arrival, Text};
+use grapevine_replication::{Batch, EditOrigin, VersionHash, Write};
 use rand::RngExt;
 use rand::seq::IteratorRandom;
 
@@ -18,7 +18,7 @@ use crate::workload::a_record;
 const MAX_AUTHORS: usize = 4;
 
 /// A person who has a zone file open.
-pub(crate) struct Author {
+pub struct Author {
     index: usize,
     page: Page,
     /// Every record that this person has ever seen.
@@ -27,7 +27,7 @@ pub(crate) struct Author {
 
 /// The records that a save may remove.
 #[derive(Clone, Debug)]
-pub(crate) enum Knowledge {
+pub enum Knowledge {
     /// Records that the author has seen.
     Seen(BTreeSet<RecordKey>),
     /// Records at owners that had been declared by then: a tool deployed the file before the node ran again.
@@ -40,12 +40,12 @@ pub(crate) enum Knowledge {
 
 /// The knowledge of each author, by the name in the save.
 #[derive(Default)]
-pub(crate) struct Saves {
+pub struct Saves {
     known: BTreeMap<String, Knowledge>,
     /// Every owner that was declared, by a new zone or a deployment.
     declared: BTreeSet<Name>,
     /// The zones that have files on some machine.
-    pub(crate) zones: BTreeSet<Name>,
+    pub zones: BTreeSet<Name>,
     /// The records that people had seen who saved a copy with some marker, on any machine. The next save is compared with
     /// theirs.
     under_marker: BTreeMap<(Name, VersionHash), BTreeSet<RecordKey>>,
@@ -55,7 +55,7 @@ pub(crate) struct Saves {
 
 impl Saves {
     /// Records the author of a text.
-    pub(crate) fn note_author(&mut self, page: &Page) {
+    pub fn note_author(&mut self, page: &Page) {
         self.authors.entry(page.text.hash).or_default().insert(page.who.clone());
     }
 
@@ -66,7 +66,7 @@ impl Saves {
     }
 
     /// Records the declarations in what a node is about to store.
-    pub(crate) fn staged(&mut self, writes: &[Write]) {
+    pub fn staged(&mut self, writes: &[Write]) {
         for write in writes {
             match write {
                 Write::Checkpoint { state, .. } if state.state().version().total() == 1 => {
@@ -82,12 +82,12 @@ impl Saves {
     }
 
     /// This tool may remove declared records.
-    pub(crate) fn deploys(&mut self, who: &str) {
+    pub fn deploys(&mut self, who: &str) {
         self.known.insert(who.to_owned(), Knowledge::Deploys);
     }
 
     /// This person may remove any record.
-    pub(crate) fn trust(&mut self, who: &str) {
+    pub fn trust(&mut self, who: &str) {
         self.known.insert(who.to_owned(), Knowledge::Everything);
     }
 
@@ -113,7 +113,7 @@ impl Saves {
     }
 
     /// The errors in a batch that a saved file made: a save must not remove records that its author had not seen.
-    pub(crate) fn wrong(&self, batch: &Batch) -> Vec<String> {
+    pub fn wrong(&self, batch: &Batch) -> Vec<String> {
         if batch.source.origin != EditOrigin::File || batch.zone == catalog_name() {
             return Vec::new();
         }
@@ -146,7 +146,7 @@ fn records(zone: &Zone) -> impl Iterator<Item = RecordKey> {
 
 impl Run {
     /// One action with files.
-    pub(crate) fn use_files(&mut self) {
+    pub fn use_files(&mut self) {
         match self.world.rng.random_range(0..12) {
             0..3 => self.open_editor(),
             3..7 => self.save_from_editor(),
@@ -158,7 +158,7 @@ impl Run {
     }
 
     /// A file of a merged zone on a running machine.
-    pub(crate) fn some_file(&mut self) -> Option<(usize, Name)> {
+    pub fn some_file(&mut self) -> Option<(usize, Name)> {
         let machines = self.world.machines.iter().enumerate().filter(|(_, machine)| machine.is_up());
         let files = machines.flat_map(|(index, machine)| {
             let files = machine.desk.iter().flat_map(|desk| &desk.files);
@@ -294,7 +294,7 @@ impl Run {
     }
 
     /// All editors are closed, and held files are rejected.
-    pub(crate) fn tidy_up_files(&mut self) {
+    pub fn tidy_up_files(&mut self) {
         self.authors.clear();
         for index in 0..self.world.machines.len() {
             let Some(desk) = &mut self.world.machines[index].desk else { continue };
@@ -306,7 +306,7 @@ impl Run {
     }
 
     /// The first file that differs from the zone that its node serves.
-    pub(crate) fn outdated_file(&self) -> Option<String> {
+    pub fn outdated_file(&self) -> Option<String> {
         for (index, machine) in self.world.machines.iter().enumerate().filter(|(_, machine)| machine.is_up()) {
             let Some(desk) = &machine.desk else { continue };
             for zone in machine.served.iter_in_tests().filter(|zone| !zone.is_hidden()) {

@@ -5,19 +5,19 @@
 
 use std::net::SocketAddr;
 
-use grapevine::codec::{self, PROTOCOL};
-use grapevine::replica::{ActorId, Batch, Digest, Dot, IncarnationId};
-use grapevine::zone::{Name, Rdata, RecordKey, RecordType};
+use grapevine_dns::codec::{self, PROTOCOL};
+use grapevine_dns::zone::{Name, Rdata, RecordKey, RecordType};
+use grapevine_replication::{ActorId, Batch, Digest, Dot, IncarnationId};
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom;
 use rand::{Rng, RngExt};
 use serde::{Deserialize, Serialize};
 
-/// The simulator's name for [`grapevine::node::Effect::Malformed`].
-pub(crate) const MALFORMED: &str = "malformed message";
+/// The simulator's name for [`grapevine_node::node::Effect::Malformed`].
+pub const MALFORMED: &str = "malformed message";
 
 /// The alarms that such messages cause, the more specific ones first. Any other report of a node is an error.
-pub(crate) const PROVOKED: &[&str] = &[
+pub const PROVOKED: &[&str] = &[
     "is not applied: malformed message",
     MALFORMED,
     "there are two different batches with this number",
@@ -49,7 +49,7 @@ enum Pulled {
 }
 
 /// Random bytes.
-pub(crate) fn garbage(rng: &mut StdRng) -> Vec<u8> {
+pub fn garbage(rng: &mut StdRng) -> Vec<u8> {
     let mut bytes = vec![0; rng.random_range(0..200)];
     rng.fill_bytes(&mut bytes);
     if let Some(kind) = bytes.first_mut() {
@@ -59,7 +59,7 @@ pub(crate) fn garbage(rng: &mut StdRng) -> Vec<u8> {
 }
 
 /// A datagram with a batch.
-pub(crate) fn rumour(from: SocketAddr, batch: Batch, rng: &mut StdRng) -> Vec<u8> {
+pub fn rumour(from: SocketAddr, batch: Batch, rng: &mut StdRng) -> Vec<u8> {
     let mut root = Digest::default();
     rng.fill_bytes(&mut root.0);
     let gossip: Gossip = (from, None, root, true, false, Vec::new(), vec![enclose(&batch)]);
@@ -69,7 +69,7 @@ pub(crate) fn rumour(from: SocketAddr, batch: Batch, rng: &mut StdRng) -> Vec<u8
 }
 
 /// A batch of an unknown actor, like a real one except for the part that is invalid.
-pub(crate) fn illegal(like: &Batch, rng: &mut StdRng) -> Batch {
+pub fn illegal(like: &Batch, rng: &mut StdRng) -> Batch {
     let mut actor = ActorId([0; 16]);
     rng.fill_bytes(&mut actor.0);
     let mut batch = Batch { dot: Dot { actor, seq: 1 }, removes: Vec::new(), ttls: Vec::new(), ..like.clone() };
@@ -81,7 +81,7 @@ pub(crate) fn illegal(like: &Batch, rng: &mut StdRng) -> Batch {
 }
 
 /// Another batch with the same dot.
-pub(crate) fn forged(real: &Batch) -> Batch {
+pub fn forged(real: &Batch) -> Batch {
     let mut batch = real.clone();
     batch.adds = vec![RecordKey {
         owner: batch.zone.child(b"forged").expect("a short name"),
@@ -110,7 +110,7 @@ fn break_it(batch: &mut Batch, how: u32) {
 
 /// Damages an answer to a request: cuts it off, replaces it or a state in it by random bytes, or makes one of its
 /// batches invalid. `None` if there is nothing to damage.
-pub(crate) fn spoil(payload: &[u8], rng: &mut StdRng) -> Option<Vec<u8>> {
+pub fn spoil(payload: &[u8], rng: &mut StdRng) -> Option<Vec<u8>> {
     match rng.random_range(0..3) {
         0 => Some(payload[..rng.random_range(0..payload.len())].to_vec()),
         1 => Some(garbage(rng)),

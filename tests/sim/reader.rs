@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use grapevine::node::{NoVersion, Ticket};
-use grapevine::replica::{FoundVersion, IncarnationId};
-use grapevine::zone::Zone;
+use grapevine_dns::zone::Zone;
+use grapevine_node::node::{NoVersion, Ticket};
+use grapevine_replication::{FoundVersion, IncarnationId};
 
 /// How many versions it remembers.
 const MAX_SEEN: usize = 64;
@@ -15,16 +15,16 @@ type Seen = (IncarnationId, Arc<Zone>);
 
 /// The versions that it has seen, and its open requests.
 #[derive(Default)]
-pub(crate) struct Reader {
+pub struct Reader {
     seen: VecDeque<Seen>,
     wanted: BTreeMap<Ticket, Seen>,
-    pub(crate) found: u64,
-    pub(crate) missed: u64,
+    pub found: u64,
+    pub missed: u64,
 }
 
 impl Reader {
     /// Remembers a version.
-    pub(crate) fn see(&mut self, incarnation: IncarnationId, zone: &Arc<Zone>) {
+    pub fn see(&mut self, incarnation: IncarnationId, zone: &Arc<Zone>) {
         self.seen.push_back((incarnation, zone.clone()));
         if self.seen.len() > MAX_SEEN {
             self.seen.pop_front();
@@ -32,7 +32,7 @@ impl Reader {
     }
 
     /// Selects a version to request, by number.
-    pub(crate) fn choose(&mut self, ticket: Ticket, number: usize) -> Option<Arc<Zone>> {
+    pub fn choose(&mut self, ticket: Ticket, number: usize) -> Option<Arc<Zone>> {
         let seen = self.seen.get(number % self.seen.len().max(1))?.clone();
         let zone = seen.1.clone();
         self.wanted.insert(ticket, seen);
@@ -40,7 +40,7 @@ impl Reader {
     }
 
     /// Compares the answer with the remembered version. Returns the incarnation and the difference.
-    pub(crate) fn get(
+    pub fn get(
         &mut self,
         ticket: Ticket,
         result: Result<Arc<FoundVersion>, NoVersion>,

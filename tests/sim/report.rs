@@ -5,29 +5,29 @@ use std::fmt;
 
 /// Numbers by name, and the longest time a cluster took to agree after the last fault.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Report {
+pub struct Report {
     counts: BTreeMap<&'static str, u64>,
-    pub(crate) converged_after_ms: u64,
+    pub converged_after_ms: u64,
 }
 
 impl Report {
-    pub(crate) fn count(&mut self, what: &'static str) {
+    pub fn count(&mut self, what: &'static str) {
         self.count_many(what, 1);
     }
 
-    pub(crate) fn count_if(&mut self, happened: bool, what: &'static str) {
+    pub fn count_if(&mut self, happened: bool, what: &'static str) {
         self.count_many(what, happened.into());
     }
 
-    pub(crate) fn count_many(&mut self, what: &'static str, times: u64) {
+    pub fn count_many(&mut self, what: &'static str, times: u64) {
         *self.counts.entry(what).or_default() += times;
     }
 
-    pub(crate) fn get(&self, what: &str) -> u64 {
+    pub fn get(&self, what: &str) -> u64 {
         self.counts.get(what).copied().unwrap_or(0)
     }
 
-    pub(crate) fn add(&mut self, other: &Report) {
+    pub fn add(&mut self, other: &Report) {
         for (what, times) in &other.counts {
             self.count_many(what, *times);
         }

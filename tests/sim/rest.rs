@@ -4,12 +4,14 @@ use std::assert_matches;
 use std::sync::Arc;
 use std::time::Duration;
 
-use grapevine::answer::{Context, Outcome, Server, Transport, answer};
-use grapevine::cluster_state::ClusterSnapshot;
-use grapevine::node::MemberStatus;
-use grapevine::readiness::ReadinessState;
-use grapevine::working_copy::Arrival;
-use grapevine::zone::{Name, RecordType, Zone, ZoneSet};
+use grapevine_answering::answer::{Context, Outcome, Server, Transport, answer};
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_dns::zone::{Name, RecordType, Zone, ZoneSet, catalog_name};
+use grapevine_membership::readiness::ReadinessState;
+use grapevine_membership::swim::MemberState;
+use grapevine_node::node::MemberStatus;
+use grapevine_node::working_copy::Arrival;
+use grapevine_replication::{Dot, Replica, Summary, VersionVector, ZoneReplica, ZoneState};
 use rand::RngExt;
 
 use crate::desk::Page;
@@ -19,16 +21,13 @@ use crate::report::Report;
 use crate::script::Run;
 use crate::versions::Versions;
 use crate::workload::a_record;
-use grapevine::membership::MemberState;
-use grapevine::replica::{Dot, Replica, Summary, VersionVector, ZoneReplica, ZoneState};
-use grapevine::zone::catalog_name;
 
 /// The longest time for which a healthy member can be suspected.
 const SUSPICION: Duration = Duration::from_secs(15);
 
 impl Run {
     /// Ends all faults and waits until every node has and serves the same.
-    pub(crate) fn recover(mut self, patience: Duration) -> Result<Report, String> {
+    pub fn recover(mut self, patience: Duration) -> Result<Report, String> {
         self.world.network.heal();
         self.world.poison = 0.0;
         self.end_absence();

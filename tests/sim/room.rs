@@ -3,15 +3,15 @@
 //! Like the real store, it never overwrites what is there. So a write needs room for the new rows while the old ones
 //! still exist.
 
-use grapevine::replica::{Batch, HistoryEntry, Write};
+use grapevine_replication::{Batch, HistoryEntry, Write};
 
-use crate::kept::Kept;
+use grapevine_replication::kept::Kept;
 
 /// The bytes of a row besides its content.
 const ROW: usize = 64;
 
 /// The bytes that all rows take.
-pub(crate) fn used(kept: &Kept) -> usize {
+pub fn used(kept: &Kept) -> usize {
     let zones = kept.zones.values().map(|zone| {
         let chunks = zone.checkpoint.iter().flat_map(|(_, chunks)| chunks).map(|chunk| ROW + chunk.len());
         chunks.chain(zone.journal.values().map(|batch| of_batch(batch))).sum::<usize>()
@@ -21,7 +21,7 @@ pub(crate) fn used(kept: &Kept) -> usize {
 }
 
 /// The bytes that these writes add before anything old is gone.
-pub(crate) fn needed(writes: &[Write]) -> usize {
+pub fn needed(writes: &[Write]) -> usize {
     let rows = writes.iter().map(|write| match write {
         Write::Journal { batch, .. } => of_batch(batch),
         Write::Checkpoint { state, .. } => state.iter().map(|chunk| ROW + chunk.len()).sum(),
@@ -32,7 +32,7 @@ pub(crate) fn needed(writes: &[Write]) -> usize {
 }
 
 /// Removes the oldest entry of the longest history. Returns `false` if there is none.
-pub(crate) fn forget_oldest(kept: &mut Kept) -> bool {
+pub fn forget_oldest(kept: &mut Kept) -> bool {
     let longest = kept.histories.values_mut().max_by_key(|history| history.entries.len());
     longest.is_some_and(|history| history.entries.pop_front().is_some())
 }

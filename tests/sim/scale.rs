@@ -4,17 +4,18 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use grapevine::gossip::DatagramHead;
-use grapevine::membership::{MemberEntry, Membership, RosterDigest};
-use grapevine::node::Event;
-use grapevine::report::{NodeDetails, NodeReport};
+use grapevine_membership::freshness::DatagramHead;
+use grapevine_membership::report::{NodeDetails, NodeReport};
+use grapevine_membership::swim::{MemberEntry, Membership, RosterDigest};
+use grapevine_node::node::Event;
 use rand::RngExt;
 
 use crate::disk::Disk;
 use crate::fleet::{Fleet, SECOND};
+use crate::foca_alone;
 use crate::network::{Network, addr_of};
 use crate::plot::{Panel, draw};
-use crate::{foca_alone, number};
+use crate::runs::number;
 
 const SIZES: [usize; 4] = [10, 100, 1000, 2000];
 /// The number of crashes, joins and edits of which the median counts.
@@ -102,14 +103,14 @@ impl Fleet {
         let (began, cpu) = (Instant::now(), foca_alone::thread_cpu_time());
         self.pass(seconds * SECOND);
         let running = (foca_alone::thread_cpu_time() - cpu).div_duration_f64(began.elapsed());
-        let (after, each) = (self.world.traffic, (self.len() as u32 * seconds) as f64);
+        let (after, each) = (self.world.traffic, (self.size() as u32 * seconds) as f64);
         let micros = (self.world.busy - busy).as_secs_f64() * running * 1e6;
         ((after.messages - before.messages) as f64 / each, (after.bytes - before.bytes) as f64 / each, micros / each)
     }
 
     /// The times until 99 % of the nodes serve an edit, until all do, and until its author knows that.
     fn time_edit(&mut self) -> [Duration; 3] {
-        let (nodes, began) = (self.len(), self.world.now);
+        let (nodes, began) = (self.size(), self.world.now);
         let author = self.world.rng.random_range(0..nodes);
         let (owner, _) = self.edit(author, None);
         let most = self.until("most serve the edit", LIMIT, |fleet| fleet.serving(&owner) * 100 >= nodes * 99);

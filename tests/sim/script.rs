@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use grapevine::node::{Edit, Ticket};
-use grapevine::zone::{Name, ZoneContent};
+use grapevine_dns::zone::{Name, ZoneContent};
+use grapevine_node::node::{Edit, Ticket};
 use rand::RngExt;
 
 use crate::desk::Page;
@@ -21,7 +21,7 @@ use crate::world::World;
 const TROUBLE: Duration = Duration::from_secs(20);
 /// How long a cluster of a few nodes may take to converge after the last fault. SWIM must find members again that were
 /// down.
-pub(crate) const PEACE: Duration = Duration::from_secs(90);
+pub const PEACE: Duration = Duration::from_secs(90);
 
 /// One in this many runs has thousands of zones.
 const MANY_ZONES_IN: u64 = 1000;
@@ -41,39 +41,39 @@ const PEOPLE_IN: u64 = 2;
 const MANY_NODES_IN: u64 = 2000;
 
 /// The state of one run.
-pub(crate) struct Run {
-    pub(crate) world: World,
-    pub(crate) tickets: u64,
+pub struct Run {
+    pub world: World,
+    pub tickets: u64,
     /// A request that its client may repeat.
-    pub(crate) request: Option<Edit>,
+    pub request: Option<Edit>,
     /// The faults that can happen in this run.
-    pub(crate) nemeses: Vec<(Nemesis, &'static str, u32)>,
-    pub(crate) first_machines: usize,
+    pub nemeses: Vec<(Nemesis, &'static str, u32)>,
+    pub first_machines: usize,
     /// Machines that are down and will return.
-    pub(crate) down: BTreeSet<usize>,
+    pub down: BTreeSet<usize>,
     /// Machines with another disk than at the beginning. They join the others.
-    pub(crate) replaced: BTreeSet<usize>,
+    pub replaced: BTreeSet<usize>,
     /// The machine that is away, and the time of its return.
-    pub(crate) absent: Option<(usize, Duration)>,
-    pub(crate) was_absent: bool,
-    pub(crate) deployed: u32,
+    pub absent: Option<(usize, Duration)>,
+    pub was_absent: bool,
+    pub deployed: u32,
     /// People who have zone files open.
-    pub(crate) authors: Vec<Author>,
+    pub authors: Vec<Author>,
     /// The number of saved files.
-    pub(crate) saves: u64,
+    pub saves: u64,
     /// The deployment tool's copy of each zone.
-    pub(crate) repository: BTreeMap<Name, ZoneContent>,
+    pub repository: BTreeMap<Name, ZoneContent>,
     /// Copies of files that people have made.
-    pub(crate) backups: BTreeMap<(usize, Name), Page>,
+    pub backups: BTreeMap<(usize, Name), Page>,
     all_join: bool,
     /// Whether zone files are edited, besides edits by command.
-    pub(crate) has_people: bool,
+    pub has_people: bool,
     /// How long trouble lasts.
     trouble: Duration,
 }
 
 /// Runs one seed. The error describes the violation.
-pub(crate) fn run(seed: u64, trace: bool) -> Result<Report, String> {
+pub fn run(seed: u64, trace: bool) -> Result<Report, String> {
     if seed % MANY_NODES_IN == MANY_NODES_IN - 1 {
         return large(seed, 60, Duration::from_secs(5), trace);
     }
@@ -107,7 +107,7 @@ pub(crate) fn run(seed: u64, trace: bool) -> Result<Report, String> {
 }
 
 /// A large cluster: it forms, accepts edits on many nodes, loses some nodes, gets them back, and agrees.
-pub(crate) fn large(seed: u64, count: usize, trouble: Duration, trace: bool) -> Result<Report, String> {
+pub fn large(seed: u64, count: usize, trouble: Duration, trace: bool) -> Result<Report, String> {
     let mut run = Run::new(World::new(seed, count, Network::good(), trace));
     run.trouble = trouble;
     run.world.report.count("runs with many nodes");
@@ -173,7 +173,7 @@ impl Run {
     }
 
     /// Starts a machine with the seeds that it is configured with.
-    pub(crate) fn start(&mut self, index: usize) {
+    pub fn start(&mut self, index: usize) {
         let founder = index == 0 && !self.all_join && !self.replaced.contains(&0);
         // People configure a few seeds, even for a large cluster.
         let others = (0..self.world.machines.len()).filter(|other| *other != index);
@@ -218,12 +218,12 @@ impl Run {
         }
     }
 
-    pub(crate) fn pass(&mut self, time: Duration) {
+    pub fn pass(&mut self, time: Duration) {
         let end = self.world.now + time;
         self.world.run_until(end);
     }
 
-    pub(crate) fn any(&mut self) -> usize {
+    pub fn any(&mut self) -> usize {
         self.world.rng.random_range(0..self.world.machines.len())
     }
 
@@ -245,7 +245,7 @@ impl Run {
         self.world.look_back(index, Ticket(self.tickets));
     }
 
-    pub(crate) fn restart(&mut self) {
+    pub fn restart(&mut self) {
         if let Some(index) = self.down.pop_first() {
             self.start(index);
         }

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use grapevine::replica::{HistoryPage, HistoryQuery, IncarnationId, VersionHash, VersionVector, find_serial};
-use grapevine::zone::{Name, Zone};
+use grapevine_dns::zone::{Name, Zone};
+use grapevine_replication::{HistoryPage, HistoryQuery, IncarnationId, VersionHash, VersionVector, find_serial};
 
 /// How many of its older versions the secondary tries to update at each transfer.
 const OLDER: usize = 3;
@@ -18,21 +18,21 @@ struct Transfer {
 }
 
 /// One serial with two contents, and their incarnations and versions.
-pub(crate) struct Ambiguity {
-    pub(crate) origin: Name,
-    pub(crate) serial: u32,
-    pub(crate) contents: [(IncarnationId, VersionVector); 2],
+pub struct Ambiguity {
+    pub origin: Name,
+    pub serial: u32,
+    pub contents: [(IncarnationId, VersionVector); 2],
 }
 
 /// Its transfers, by zone and serial.
 #[derive(Default)]
-pub(crate) struct Secondary {
+pub struct Secondary {
     transfers: BTreeMap<(Name, u32), Vec<Transfer>>,
-    pub(crate) taken: u64,
+    pub taken: u64,
     /// How many of its older versions it could have updated by a difference.
-    pub(crate) incremental: u64,
+    pub incremental: u64,
     /// Serials that it saw with two contents. That is only allowed while the nodes had different versions.
-    pub(crate) ambiguous: Vec<Ambiguity>,
+    pub ambiguous: Vec<Ambiguity>,
     /// Serials that a node has reported.
     told: BTreeSet<(Name, u32)>,
     /// Versions from machines whose disks were lost before any other machine knew that they were served.
@@ -41,12 +41,12 @@ pub(crate) struct Secondary {
 
 impl Secondary {
     /// A node reports a serial with two contents.
-    pub(crate) fn hear(&mut self, zone: Name, serial: u32) {
+    pub fn hear(&mut self, zone: Name, serial: u32) {
         self.told.insert((zone, serial));
     }
 
     /// A machine's disk is lost. Others know that these versions were served.
-    pub(crate) fn disk_is_lost(&mut self, machine: usize, known: &BTreeSet<(IncarnationId, VersionHash)>) {
+    pub fn disk_is_lost(&mut self, machine: usize, known: &BTreeSet<(IncarnationId, VersionHash)>) {
         for taken in self.transfers.values().flatten().filter(|taken| taken.machine == machine) {
             let taken = (taken.incarnation, taken.version.hash());
             if !known.contains(&taken) {
@@ -56,7 +56,7 @@ impl Secondary {
     }
 
     /// Serials that it saw with two contents and that no node reported although one knew both.
-    pub(crate) fn unrecorded(&self) -> impl Iterator<Item = &Ambiguity> {
+    pub fn unrecorded(&self) -> impl Iterator<Item = &Ambiguity> {
         let is_recorded = |seen: &Ambiguity| self.told.contains(&(seen.origin.clone(), seen.serial));
         let is_lost = |(incarnation, version): &(IncarnationId, VersionVector)| {
             self.lost.contains(&(*incarnation, version.hash()))
@@ -67,7 +67,7 @@ impl Secondary {
     /// Asks a machine for the difference to older versions, which it may have from other machines. The difference must
     /// begin with the content that the secondary has, unless the machine does not know all edits in that. Returns a
     /// violation.
-    pub(crate) fn update(
+    pub fn update(
         &mut self,
         machine: usize,
         (incarnation, version): (IncarnationId, &VersionVector),
@@ -91,7 +91,7 @@ impl Secondary {
 
     /// Transfers a zone from a machine. A serial can stand for two contents only if neither version had seen the other.
     /// Returns a violation.
-    pub(crate) fn transfer(
+    pub fn transfer(
         &mut self,
         machine: usize,
         incarnation: IncarnationId,

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use grapevine::cluster_state::{ClusterSnapshot, EntryChange};
-use grapevine::node::{Command, ConfigChange};
-
-use grapevine::settings::{ClusterSetting, ListEdit};
+use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange};
+use grapevine_configuration::settings::{ClusterSetting, ListEdit};
+use grapevine_node::node::{Command, ConfigChange};
 use rand::RngExt;
 
 use crate::script::Run;
@@ -14,7 +13,7 @@ const KEYS: [&str; 3] = ["dns.rotate", "dns.notify", "resolver.upstreams"];
 
 impl Run {
     /// Sets one of the cluster's settings, or takes it away, as the API does.
-    pub(crate) fn set_setting(&mut self) {
+    pub fn set_setting(&mut self) {
         let index = self.any();
         if !self.world.machines[index].is_up() {
             return;
@@ -40,7 +39,7 @@ impl Run {
     }
 
     /// The settings that a machine serves.
-    pub(crate) fn settings(&self, index: usize) -> BTreeMap<String, String> {
+    pub fn settings(&self, index: usize) -> BTreeMap<String, String> {
         ClusterSnapshot::default()
             .next(self.world.machines[index].served.clone())
             .state()

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use grapevine::node::Node;
+use grapevine_node::node::Node;
 use rand::RngExt;
 
 use crate::network::Network;
@@ -21,7 +21,7 @@ const CATCH_UP: Duration = Duration::from_secs(10);
 
 impl Run {
     /// Fills the disk of one machine, and checks its memory and the time that it takes to catch up.
-    pub(crate) fn fill_a_disk(&mut self) {
+    pub fn fill_a_disk(&mut self) {
         let zone = origin("corp.example.");
         let serving = |run: &Run, index: usize| run.world.machines[index].served.get(&zone).map(|zone| zone.serial());
         let full = self.world.machines.len() - 1;

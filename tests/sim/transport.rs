@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use grapevine::gossip::{DatagramHead, MAX_PAYLOAD, Verdict};
-use grapevine::node::{Event, InboundId, REQUEST_TIMEOUT, RequestId};
-use grapevine::system_tables::LOWEST_LEVEL;
+use grapevine_configuration::system_tables::LOWEST_LEVEL;
+use grapevine_membership::freshness::{DatagramHead, MAX_PAYLOAD, Verdict};
+use grapevine_node::node::{Event, InboundId, REQUEST_TIMEOUT, RequestId};
 use rand::RngExt;
 
 use crate::machine::Machine;
@@ -22,7 +22,7 @@ const STREAM_OVERHEAD: usize = 22 + 52;
 
 /// A datagram before it is sealed.
 #[derive(Clone, Debug)]
-pub(crate) struct Packet {
+pub struct Packet {
     from: SocketAddr,
     head: DatagramHead,
     payload: Vec<u8>,
@@ -30,11 +30,11 @@ pub(crate) struct Packet {
 
 /// The messages that all machines have sent.
 #[derive(Clone, Copy, Default, Debug)]
-pub(crate) struct Traffic {
-    pub(crate) messages: u64,
-    pub(crate) bytes: u64,
+pub struct Traffic {
+    pub messages: u64,
+    pub bytes: u64,
     /// The requests among them.
-    pub(crate) requests: u64,
+    pub requests: u64,
 }
 
 impl Traffic {
@@ -45,14 +45,14 @@ impl Traffic {
 }
 
 impl World {
-    pub(crate) fn send(&mut self, from: usize, to: SocketAddr, payload: Vec<u8>) {
+    pub fn send(&mut self, from: usize, to: SocketAddr, payload: Vec<u8>) {
         assert!(payload.len() <= MAX_PAYLOAD, "a datagram of {} bytes does not fit a sealed packet", payload.len());
         let head = self.machines[from].freshness.head(to, &payload);
         self.send_packet(from, to, head, payload);
     }
 
     /// Like the daemon's socket: the node does not receive datagrams that are not new or not for this process.
-    pub(crate) fn receive(&mut self, index: usize, packet: Packet) {
+    pub fn receive(&mut self, index: usize, packet: Packet) {
         if !self.machines[index].is_up() {
             return;
         }
@@ -69,7 +69,7 @@ impl World {
     }
 
     /// All machines are in one LAN.
-    pub(crate) fn multicast(&mut self, from: usize) {
+    pub fn multicast(&mut self, from: usize) {
         self.traffic.count(DATAGRAM_OVERHEAD);
         for target in 0..self.machines.len() {
             if self.network.reaches(from, target, self.now) && !self.rng.random_bool(self.network.loss) {
@@ -80,7 +80,7 @@ impl World {
     }
 
     /// An attacker sends recorded datagrams to machines of its choice, with any source address.
-    pub(crate) fn replay(&mut self) {
+    pub fn replay(&mut self) {
         for mut packet in self.recorded.clone() {
             let index = self.rng.random_range(0..self.machines.len());
             if self.rng.random_bool(0.5) {
@@ -132,7 +132,7 @@ impl World {
         (connects && !is_cut_short).then_some(target)
     }
 
-    pub(crate) fn send_by_stream(&mut self, from: usize, to: SocketAddr, payload: Vec<u8>) {
+    pub fn send_by_stream(&mut self, from: usize, to: SocketAddr, payload: Vec<u8>) {
         self.traffic.count(payload.len() + STREAM_OVERHEAD);
         if let Some(target) = self.connect(from, to) {
             let (at, from) = (self.arrival(from, target, 2), self.machines[from].addr);
@@ -140,7 +140,7 @@ impl World {
         }
     }
 
-    pub(crate) fn request(&mut self, from: usize, id: RequestId, to: SocketAddr, mut payload: Vec<u8>) {
+    pub fn request(&mut self, from: usize, id: RequestId, to: SocketAddr, mut payload: Vec<u8>) {
         if self.machines[from].is_old {
             payload[0] = payload[0].min(LOWEST_LEVEL);
         }
@@ -162,7 +162,7 @@ impl World {
         self.schedule(self.now + REQUEST_TIMEOUT, from, Happening::Event(Box::new(Event::Response { id, result })));
     }
 
-    pub(crate) fn respond(&mut self, index: usize, inbound: InboundId, mut payload: Vec<u8>) {
+    pub fn respond(&mut self, index: usize, inbound: InboundId, mut payload: Vec<u8>) {
         let Some((asker, run, id)) = self.machines[index].inbound.remove(&inbound) else { return };
         self.traffic.count(payload.len() + STREAM_OVERHEAD);
         if self.machines[asker].run != run {

@@ -6,21 +6,21 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use grapevine::replica::migration::Converted;
-use grapevine::replica::{Batch, Hlc, ZoneState};
-use grapevine::zone::{Change, RecordType};
+use grapevine_dns::zone::{Change, RecordType};
+use grapevine_replication::migration::Converted;
+use grapevine_replication::{Batch, Hlc, ZoneState};
 
-use crate::kept::{Kept, KeptZone};
 use crate::oracle::origin;
 use crate::script::Run;
 use crate::workload::a_record;
+use grapevine_replication::kept::{Kept, KeptZone};
 
 /// The number of edits before and after each upgrade.
 const EDITS: u32 = 12;
 
 impl Run {
     /// Upgrades every machine whose disk has nothing that the earlier release did not know.
-    pub(crate) fn upgrade(&mut self) {
+    pub fn upgrade(&mut self) {
         for index in 0..self.world.machines.len() {
             self.edit_plainly();
             if !self.world.machines[index].is_up() {

@@ -15,23 +15,23 @@ const TOLERATED_LOSS: f64 = 0.1;
 
 /// A node has declared a member down.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Verdict {
-    pub(crate) by: usize,
-    pub(crate) about: usize,
+pub struct Verdict {
+    pub by: usize,
+    pub about: usize,
 }
 
 /// The end of the last fault of each machine and link, and all verdicts so far.
 #[derive(Default)]
-pub(crate) struct Verdicts {
+pub struct Verdicts {
     machines: BTreeMap<usize, Duration>,
     links: BTreeMap<(usize, usize), Duration>,
     network: Duration,
-    pub(crate) all: Vec<Verdict>,
+    pub all: Vec<Verdict>,
 }
 
 impl Verdicts {
     /// Records the present faults, which last until `end` at least.
-    pub(crate) fn note_faults(&mut self, machines: &[Machine], network: &Network, end: Duration) {
+    pub fn note_faults(&mut self, machines: &[Machine], network: &Network, end: Duration) {
         for (index, machine) in machines.iter().enumerate() {
             if !machine.is_up() || !machine.lag.is_zero() || network.is_impaired(index) {
                 self.note_fault(index, end + machine.lag);
@@ -45,13 +45,13 @@ impl Verdicts {
     }
 
     /// Records that a machine is faulty until this time.
-    pub(crate) fn note_fault(&mut self, machine: usize, until: Duration) {
+    pub fn note_fault(&mut self, machine: usize, until: Duration) {
         let known = self.machines.entry(machine).or_default();
         *known = until.max(*known);
     }
 
     /// Checks a line of a node's log. Returns the violation if it is a false verdict.
-    pub(crate) fn check(&mut self, by: usize, line: &str, now: Duration) -> Option<String> {
+    pub fn check(&mut self, by: usize, line: &str, now: Duration) -> Option<String> {
         let (member, _) = line.strip_prefix("member ")?.split_once(" is down")?;
         let about = index_of(member.rsplit_once(" at ")?.1.parse::<SocketAddr>().ok()?)?;
         self.all.push(Verdict { by, about });

@@ -6,14 +6,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use grapevine::node::{Command, Ticket};
-use grapevine::zone::{Rdata, Record, RecordType, Zone};
+use grapevine_dns::zone::{Rdata, Record, RecordType, Zone};
+use grapevine_node::node::{Command, Ticket};
+use grapevine_replication::{Replica, WholeSource};
 use rand::RngExt;
 
 use crate::oracle::origin;
 use crate::script::Run;
 use crate::workload::{a_record, content};
-use grapevine::replica::{Replica, WholeSource};
 
 /// The zone.
 const SIGNED: &str = "signed.example.";
@@ -30,7 +30,7 @@ struct Pushed {
 
 /// Every version that was sent.
 #[derive(Default)]
-pub(crate) struct Versions {
+pub struct Versions {
     pushed: Vec<Pushed>,
     by_ticket: BTreeMap<Ticket, usize>,
 }
@@ -41,14 +41,14 @@ impl Versions {
     }
 
     /// A client gets the result, if it had sent a version.
-    pub(crate) fn done(&mut self, ticket: Ticket, accepted: bool) {
+    pub fn done(&mut self, ticket: Ticket, accepted: bool) {
         if let Some(index) = self.by_ticket.remove(&ticket) {
             self.pushed[index].acknowledged |= accepted;
         }
     }
 
     /// The error in a zone that a node serves.
-    pub(crate) fn wrong(&self, zone: &Zone) -> Option<String> {
+    pub fn wrong(&self, zone: &Zone) -> Option<String> {
         let is_pushed = || self.pushed.iter().any(|version| version.zone.soa() == zone.soa() && version.zone == *zone);
         let serial = zone.soa().serial;
         (*zone.origin() == origin(SIGNED) && !is_pushed())
@@ -56,7 +56,7 @@ impl Versions {
     }
 
     /// The error in the version that all nodes serve in the end.
-    pub(crate) fn wrong_at_rest(&self, served: Option<&Zone>) -> Option<String> {
+    pub fn wrong_at_rest(&self, served: Option<&Zone>) -> Option<String> {
         let rank = |zone: &Zone| (zone.soa().serial, zone.signed_since());
         let best =
             self.pushed.iter().filter(|version| version.acknowledged).map(|version| rank(&version.zone)).max()?;
@@ -65,7 +65,7 @@ impl Versions {
     }
 
     /// Whether replaced versions are still listed.
-    pub(crate) fn is_contested(replica: &Replica) -> bool {
+    pub fn is_contested(replica: &Replica) -> bool {
         let origin = origin(SIGNED);
         let members = replica.catalog().of(&origin);
         members.filter(|member| replica.get(member.incarnation).is_some()).count() > 1
@@ -74,7 +74,7 @@ impl Versions {
 
 impl Run {
     /// Sends a version, mostly a newer one, to one node or to all at once.
-    pub(crate) fn push_version(&mut self) {
+    pub fn push_version(&mut self) {
         let rng = &mut self.world.rng;
         let latest = self.world.oracle.versions.latest_serial().unwrap_or(FIRST_SERIAL);
         let serial = latest + rng.random_range(0..4) - 1;
@@ -86,7 +86,7 @@ impl Run {
 
     /// Sends one more version to all nodes. After disks were lost or restored, nodes may have served versions that the
     /// others do not know, and continue with them until there is a newer one.
-    pub(crate) fn push_last_version(&mut self) {
+    pub fn push_last_version(&mut self) {
         let Some(latest) = self.world.oracle.versions.latest_serial() else { return };
         let zone = self.version(latest + 1);
         for _ in 0..ATTEMPTS {

@@ -1,15 +1,15 @@
 //! The edits of people: all kinds of edits on any node, and zones that are created and deleted.
 
-use grapevine::cluster_state::EntryChange;
-use grapevine::node::{Command, Declare, DirectEdit, Edit, Part, Ticket, Transaction};
-use grapevine::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent};
+use grapevine_configuration::cluster_state::EntryChange;
+use grapevine_dns::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent};
+use grapevine_node::node::{Command, Declare, DirectEdit, Edit, Part, Ticket, Transaction};
+use grapevine_replication::{ClientRequest, EditOrigin, EditSource, EditTerms};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
 use crate::oracle::origin;
 use crate::script::Run;
-use grapevine::replica::{ClientRequest, EditOrigin, EditSource, EditTerms};
 
 /// The number of large records that an edit replaces, and the bytes of each.
 const LARGE_RECORDS: u32 = 4;
@@ -18,14 +18,14 @@ const LARGE_RECORD: usize = 16 << 10;
 const PASSING_ZONES: u32 = 3;
 
 impl Run {
-    pub(crate) fn ticket(&mut self) -> (Ticket, EditSource) {
+    pub fn ticket(&mut self) -> (Ticket, EditSource) {
         self.tickets += 1;
         let request = Some(ClientRequest { id: self.tickets.to_string(), hash: [0; 8] });
         (Ticket(self.tickets), EditSource { request, ..EditSource::new(EditOrigin::Api) })
     }
 
     /// One edit on some machine, if it serves anything.
-    pub(crate) fn edit(&mut self) {
+    pub fn edit(&mut self) {
         let index = self.any();
         let machine = &self.world.machines[index];
         if !machine.is_up() || machine.served.is_empty() {
@@ -39,7 +39,7 @@ impl Run {
     }
 
     /// One edit of this zone on this machine.
-    pub(crate) fn edit_zone(&mut self, index: usize, origin: &Name) {
+    pub fn edit_zone(&mut self, index: usize, origin: &Name) {
         let Some(zone) = self.world.machines[index].served.get(origin).cloned() else { return };
         if self.world.rng.random_bool(0.05) {
             return self.declare(index, &zone);
@@ -58,7 +58,7 @@ impl Run {
     }
 
     /// A client replaces an address. Often it repeats the request soon at any machine, as if it had got no answer.
-    pub(crate) fn request(&mut self) {
+    pub fn request(&mut self) {
         let index = self.any();
         if !self.world.machines[index].is_up() {
             return;
@@ -78,7 +78,7 @@ impl Run {
     }
 
     /// A new request that leaves a host with this address alone.
-    pub(crate) fn replacement(&mut self, host: u32, address: u32) -> Edit {
+    pub fn replacement(&mut self, host: u32, address: u32) -> Edit {
         let zone = origin("corp.example.");
         let record = a_record(&zone, &format!("host{host}"), address);
         let old = Change::RemoveRrset { owner: record.owner.clone(), rtype: record.rtype };
@@ -87,7 +87,7 @@ impl Run {
     }
 
     /// Sends a request to a machine, for the first time or again.
-    pub(crate) fn send_request(&mut self, index: usize, edit: Edit) {
+    pub fn send_request(&mut self, index: usize, edit: Edit) {
         self.tickets += 1;
         // The client states the whole RRset, like `record set`.
         let stated = |change: &Change| Some((change.owner()?.clone(), change.rtype()?));
@@ -112,7 +112,7 @@ impl Run {
     }
 
     /// Changes all zones of a machine, and a rule, as one.
-    pub(crate) fn commit_set(&mut self) {
+    pub fn commit_set(&mut self) {
         let index = self.any();
         if !self.world.machines[index].is_up() {
             return;
@@ -134,7 +134,7 @@ impl Run {
     }
 
     /// Sends an edit to a machine.
-    pub(crate) fn submit(&mut self, index: usize, zone: &Name, changes: Vec<Change>, serial: Option<u32>) {
+    pub fn submit(&mut self, index: usize, zone: &Name, changes: Vec<Change>, serial: Option<u32>) {
         let (ticket, source) = self.ticket();
         self.world.oracle.ask(ticket, &changes);
         let edit = Edit { zone: zone.clone(), changes, serial, source };
@@ -142,7 +142,7 @@ impl Run {
     }
 
     /// Replaces large records of a zone on this machine.
-    pub(crate) fn edit_largely(&mut self, index: usize, origin: &Name) {
+    pub fn edit_largely(&mut self, index: usize, origin: &Name) {
         let Some(zone) = self.world.machines[index].served.get(origin).cloned() else { return };
         let fresh = self.tickets as u32;
         let owner = name(origin, &format!("large{}", fresh % 2));
@@ -163,7 +163,7 @@ impl Run {
     }
 
     /// Creates a zone, or deletes it if it exists.
-    pub(crate) fn create_or_delete(&mut self) {
+    pub fn create_or_delete(&mut self) {
         let index = self.any();
         if !self.world.machines[index].is_up() {
             return;
@@ -178,7 +178,7 @@ impl Run {
         }
     }
 
-    pub(crate) fn create(&mut self, index: usize, content: ZoneContent) {
+    pub fn create(&mut self, index: usize, content: ZoneContent) {
         let (ticket, source) = self.ticket();
         self.world.command(index, ticket, Command::Create { content: Box::new(content.into()), source });
     }
@@ -221,7 +221,7 @@ fn name(zone: &Name, label: &str) -> Name {
     zone.child(label.as_bytes()).expect("short names")
 }
 
-pub(crate) fn a_record(zone: &Name, label: &str, number: u32) -> Record {
+pub fn a_record(zone: &Name, label: &str, number: u32) -> Record {
     let rdata = Rdata::new((0x0a00_0000 + number).to_be_bytes().as_slice());
     // Every author uses a different TTL, which shows whose edit is served.
     Record { owner: name(zone, label), rtype: RecordType::A, ttl: 300 + number, rdata }
@@ -233,7 +233,7 @@ fn cname(zone: &Name, label: &str, target: &str) -> Record {
 }
 
 /// A small zone.
-pub(crate) fn content(text: &str, serial: u32) -> ZoneContent {
+pub fn content(text: &str, serial: u32) -> ZoneContent {
     let origin = origin(text);
     let primary = Rdata::new(name(&origin, "ns1").as_wire());
     let soa = Soa {

@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use grapevine::gossip::Freshness;
-use grapevine::membership::{Settings, process_id};
-use grapevine::node::{Command, Effect, Event, InboundId, Node, NodeConfig, PersistId, Severity, Ticket};
-use grapevine::zone::{Name, Zone, ZoneContent};
+use grapevine_dns::zone::{Name, Zone, ZoneContent};
+use grapevine_membership::freshness::Freshness;
+use grapevine_membership::report::{NodeReport, WriteFailure};
+use grapevine_membership::swim::{Settings, process_id};
+use grapevine_node::node::{Command, Effect, Event, InboundId, Node, NodeConfig, PersistId, Severity, Ticket};
+use grapevine_replication::{IncarnationId, VersionHash, VersionName};
 use rand::rngs::StdRng;
 use rand::{Rng, RngExt, SeedableRng};
 
@@ -16,14 +18,11 @@ use crate::disk::{self, Disk};
 use crate::machine::{Machine, Standing};
 use crate::network::{Network, addr_of};
 use crate::oracle::Oracle;
-use crate::poison;
 use crate::reader::Reader;
-use crate::readiness;
 use crate::report::Report;
 use crate::transport::{Packet, Traffic};
 use crate::verdicts::Verdicts;
-use grapevine::replica::{IncarnationId, VersionHash, VersionName};
-use grapevine::report::{NodeReport, WriteFailure};
+use crate::{poison, readiness};
 
 /// The most events of one kind on a machine with a few zones in one second. More happen only if messages multiply.
 const STORM: u64 = 8000;
@@ -32,7 +31,7 @@ const WAITING: usize = 1 << 20;
 /// The additional number for every zone.
 const STORM_PER_ZONE: u64 = 60;
 
-pub(crate) enum Happening {
+pub enum Happening {
     /// Ignored if the machine has set another timer since.
     Tick(u64),
     Event(Box<Event>),
@@ -67,37 +66,37 @@ struct Pending {
     happening: Happening,
 }
 
-pub(crate) struct World {
-    pub(crate) now: Duration,
-    pub(crate) machines: Vec<Machine>,
-    pub(crate) rng: StdRng,
-    pub(crate) network: Network,
-    pub(crate) oracle: Oracle,
-    pub(crate) verdicts: Verdicts,
-    pub(crate) traffic: Traffic,
+pub struct World {
+    pub now: Duration,
+    pub machines: Vec<Machine>,
+    pub rng: StdRng,
+    pub network: Network,
+    pub oracle: Oracle,
+    pub verdicts: Verdicts,
+    pub traffic: Traffic,
     /// The real time that the nodes have taken for their events.
-    pub(crate) busy: Duration,
+    pub busy: Duration,
     /// Whether the oracle samples the views of the nodes, which is slow with thousands.
-    pub(crate) checks_status: bool,
+    pub checks_status: bool,
     /// The settings of the nodes that start from now on.
-    pub(crate) settings: Settings,
-    pub(crate) reader: Reader,
-    pub(crate) report: Report,
+    pub settings: Settings,
+    pub reader: Reader,
+    pub report: Report,
     /// The probability that a batch is damaged on its way.
-    pub(crate) poison: f64,
+    pub poison: f64,
     /// Some of all datagrams so far, for replays.
-    pub(crate) recorded: Vec<Packet>,
+    pub recorded: Vec<Packet>,
     /// In order of time. Boxed, because it is sorted more often than read.
     queue: BTreeMap<(Duration, u64), Box<Pending>>,
     sequence: u64,
-    pub(crate) next_inbound: u64,
+    pub next_inbound: u64,
     /// The present second, and the number of each kind of event in it.
     second: (u64, BTreeMap<&'static str, u64>),
     trace: bool,
 }
 
 impl World {
-    pub(crate) fn new(seed: u64, count: usize, network: Network, trace: bool) -> World {
+    pub fn new(seed: u64, count: usize, network: Network, trace: bool) -> World {
         let mut rng = StdRng::seed_from_u64(seed);
         World {
             now: Duration::ZERO,
@@ -123,18 +122,18 @@ impl World {
     }
 
     /// Adds a machine that is not started yet.
-    pub(crate) fn add_machine(&mut self, disk: Disk, files: Vec<ZoneContent>) -> usize {
+    pub fn add_machine(&mut self, disk: Disk, files: Vec<ZoneContent>) -> usize {
         let index = self.machines.len();
         let machine = Machine { disk, files, ..Machine::new(index, &mut self.rng) };
         self.machines.push(machine);
         index
     }
 
-    pub(crate) fn members(&self) -> Vec<usize> {
+    pub fn members(&self) -> Vec<usize> {
         (0..self.machines.len()).filter(|index| self.machines[*index].is_member()).collect()
     }
 
-    pub(crate) fn start(&mut self, index: usize, seeds: &[usize]) {
+    pub fn start(&mut self, index: usize, seeds: &[usize]) {
         let now = self.machines[index].clock(self.now);
         let seed = self.rng.next_u64();
         let process = self.rng.random_range(1..=u64::MAX);
@@ -181,7 +180,7 @@ impl World {
     }
 
     /// A power cut.
-    pub(crate) fn crash(&mut self, index: usize) {
+    pub fn crash(&mut self, index: usize) {
         let machine = &mut self.machines[index];
         let (lost, kept) = machine.disk.crash(machine.disk_fault, &mut self.rng);
         self.report.count_if(lost, "unsynced writes lost");
@@ -190,7 +189,7 @@ impl World {
     }
 
     /// Leaves the cluster and ends the process.
-    pub(crate) fn leave(&mut self, index: usize) {
+    pub fn leave(&mut self, index: usize) {
         self.handle(index, Event::Leave);
         self.machines[index].disk.flush();
         self.end(index, "leave");
@@ -209,7 +208,7 @@ impl World {
     }
 
     /// Gives another disk to a machine that is down.
-    pub(crate) fn replace_disk(&mut self, index: usize, disk: Disk) {
+    pub fn replace_disk(&mut self, index: usize, disk: Disk) {
         self.note(|| format!("machine {index} gets another disk"));
         self.machines[index].disk = disk;
         self.lose(index);
@@ -218,7 +217,7 @@ impl World {
     }
 
     /// A machine that is down will not return, and its data is lost.
-    pub(crate) fn bury(&mut self, index: usize) {
+    pub fn bury(&mut self, index: usize) {
         self.note(|| format!("machine {index} is gone for good"));
         self.machines[index].standing = Standing::Gone;
         self.lose(index);
@@ -239,7 +238,7 @@ impl World {
     }
 
     /// A long quiet time passes at once on all machines. Events in it happen at its end.
-    pub(crate) fn skip(&mut self, time: Duration) {
+    pub fn skip(&mut self, time: Duration) {
         self.note(|| format!("{} days pass", time.as_secs() / 86_400));
         self.now += time;
         for ((at, sequence), entry) in std::mem::take(&mut self.queue) {
@@ -255,7 +254,7 @@ impl World {
         }
     }
 
-    pub(crate) fn command(&mut self, index: usize, ticket: Ticket, command: Command) {
+    pub fn command(&mut self, index: usize, ticket: Ticket, command: Command) {
         self.note(|| format!("command {index} {ticket:?} {command:?}"));
         if self.machines[index].is_up() {
             self.machines[index].unanswered.insert(ticket);
@@ -264,7 +263,7 @@ impl World {
     }
 
     /// The reader requests a version from a machine that it saw some time ago on any machine.
-    pub(crate) fn look_back(&mut self, index: usize, ticket: Ticket) {
+    pub fn look_back(&mut self, index: usize, ticket: Ticket) {
         let number = self.rng.random_range(0..usize::MAX);
         if !self.machines[index].is_up() {
             return;
@@ -276,18 +275,18 @@ impl World {
     }
 
     /// A message arrives that no real node sends.
-    pub(crate) fn inject(&mut self, index: usize, payload: Vec<u8>) {
+    pub fn inject(&mut self, index: usize, payload: Vec<u8>) {
         let from = self.machines[self.rng.random_range(0..self.machines.len())].addr;
         self.handle(index, Event::Datagram { from, payload });
     }
 
-    pub(crate) fn inject_request(&mut self, index: usize, payload: Vec<u8>) {
+    pub fn inject_request(&mut self, index: usize, payload: Vec<u8>) {
         self.next_inbound += 1;
         self.handle(index, Event::Request { inbound: InboundId(self.next_inbound), payload });
     }
 
     /// Advances the time.
-    pub(crate) fn run_until(&mut self, end: Duration) {
+    pub fn run_until(&mut self, end: Duration) {
         self.verdicts.note_faults(&self.machines, &self.network, end);
         while let Some(entry) = self.queue.first_entry().filter(|entry| entry.key().0 <= end) {
             let ((at, _), entry) = entry.remove_entry();
@@ -357,7 +356,7 @@ impl World {
         }
     }
 
-    pub(crate) fn handle(&mut self, index: usize, event: Event) {
+    pub fn handle(&mut self, index: usize, event: Event) {
         let machine = &mut self.machines[index];
         let now = machine.clock(self.now);
         let Some(node) = machine.node.as_mut() else { return };
@@ -462,7 +461,7 @@ impl World {
         }
     }
 
-    pub(crate) fn schedule(&mut self, at: Duration, index: usize, happening: Happening) {
+    pub fn schedule(&mut self, at: Duration, index: usize, happening: Happening) {
         let run = self.machines[index].run;
         let at = at.max(self.now) + self.machines[index].lag;
         self.put(at, index, run, happening);
@@ -473,7 +472,7 @@ impl World {
         self.queue.insert((at, self.sequence), Box::new(Pending { index, run, happening }));
     }
 
-    pub(crate) fn note(&self, message: impl FnOnce() -> String) {
+    pub fn note(&self, message: impl FnOnce() -> String) {
         if self.trace {
             println!("{:>10.4} {}", self.now.as_secs_f64(), message());
         }

@@ -1,4 +1,4 @@
-//! Finds files that need each other in a circle, so that nobody can read one without the others.
+//! Finds modules and files that import each other in a cycle, so that none can be read without the others.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,47 +9,43 @@ const MOST: usize = 3;
 pub(crate) struct FileNames<'s> {
     /// Its path in the repository.
     pub(crate) path: &'s str,
-    /// The paths that its code has, and whether it offers them to others as its own.
-    pub(crate) names: Vec<(&'s str, bool)>,
+    /// The paths that its code has, and for those in a `use`, whether that exports them.
+    pub(crate) names: Vec<(&'s str, Option<bool>)>,
 }
 
-/// A module: its crate's directory, and its path in the crate.
+/// A module: its crate, and its path in the crate.
 type Module<'s> = (&'s str, Vec<&'s str>);
 
 /// Files by their modules.
 struct Modules<'s>(BTreeMap<Module<'s>, &'s FileNames<'s>>);
 
-/// The circles that are too large. Each has its files in order.
-pub(crate) fn large_circles<'s>(files: &'s [FileNames<'s>], crates: &[&'s str]) -> Vec<Vec<&'s str>> {
-    let modules = files.iter().filter_map(|file| Some((module_of(file.path, crates)?, file)));
-    let modules = Modules(modules.collect());
-    let needs: BTreeMap<&str, BTreeSet<&str>> = modules
-        .0
-        .iter()
-        .map(|(module, file)| {
-            let used = file.names.iter().filter(|(_, is_offered)| !is_offered);
-            let found = used.filter_map(|(name, _)| modules.find(module, name, 0));
-            (file.path, found.filter(|found| *found != file.path).collect())
-        })
-        .collect();
+/// The circles of files that are too large. Each has its files in order.
+pub(crate) fn large_circles<'s>(files: &'s [FileNames<'s>]) -> Vec<Vec<&'s str>> {
+    let needs = imports(files, |exports| exports == Some(false));
     BTreeSet::from_iter(circles(&needs).filter(|files| files.len() > MOST)).into_iter().collect()
 }
 
-/// The features that need each other in a circle. Each group has their names in order.
-pub(crate) fn feature_circles<'s>(files: &[FileNames<'s>]) -> BTreeSet<Vec<&'s str>> {
+/// The circles between the modules of a crate. The files at its top count as in [`large_circles`], unless a directory is among them.
+pub(crate) fn module_circles<'s>(files: &'s [FileNames<'s>]) -> BTreeSet<Vec<&'s str>> {
+    let top = |path: &'s str| path.match_indices('/').nth(2).map_or(path.trim_suffix(".rs"), |(end, _)| &path[..end]);
     let mut needs = BTreeMap::<&str, BTreeSet<&str>>::new();
-    for file in files {
-        let Some((feature, _)) = file.path.strip_prefix("src/features/").and_then(|path| path.split_once('/')) else {
-            continue;
-        };
-        let named =
-            file.names.iter().filter_map(|(name, _)| name.strip_prefix("crate::features::")?.split("::").next());
-        for other in named.filter(|other| *other != feature) {
-            needs.entry(other).or_default();
-            needs.entry(feature).or_default().insert(other);
-        }
+    for (file, imported) in imports(files, |exports| exports != Some(true)) {
+        needs.entry(top(file)).or_default().extend(imported.into_iter().map(top));
     }
-    circles(&needs).filter(|features| features.len() > 1).collect()
+    let is_directory =
+        |module: &&str| files.iter().any(|it| it.path.strip_prefix(module).is_some_and(|it| it.starts_with('/')));
+    circles(&needs).filter(|modules| modules.len() > 1 && modules.iter().any(is_directory)).collect()
+}
+
+/// For each file, the other files of its crate that define the selected names.
+fn imports<'s>(files: &'s [FileNames<'s>], counts: fn(Option<bool>) -> bool) -> BTreeMap<&'s str, BTreeSet<&'s str>> {
+    let modules = Modules(files.iter().filter_map(|file| Some((module_of(file.path)?, file))).collect());
+    let of_file = |(module, file): (&Module<'s>, &&'s FileNames<'s>)| {
+        let used = file.names.iter().filter(|(name, exports)| name.contains("::") && counts(*exports));
+        let found = used.filter_map(|(name, _)| modules.find(module, name, 0));
+        (file.path, found.filter(|found| *found != file.path).collect())
+    };
+    modules.0.iter().map(of_file).collect()
 }
 
 /// For each key, the keys that it needs and that need it.
@@ -58,9 +54,9 @@ fn circles<'s>(needs: &BTreeMap<&'s str, BTreeSet<&'s str>>) -> impl Iterator<It
     needs.keys().map(move |key| reached[key].iter().copied().filter(|other| reached[other].contains(key)).collect())
 }
 
-/// The module of a file: `src/core/zone/mod.rs` is `zone` in `src/core/`.
-fn module_of<'s>(path: &'s str, crates: &[&'s str]) -> Option<Module<'s>> {
-    let (of, inside) = crates.iter().find_map(|of| Some((*of, path.strip_prefix(of)?)))?;
+/// The module of a file: `src/dns/zone/mod.rs` is `zone` in the crate `dns`.
+fn module_of(path: &str) -> Option<Module<'_>> {
+    let (of, inside) = path.strip_prefix("src/")?.split_once('/')?;
     let inside = inside.strip_suffix(".rs")?;
     let inside = inside.trim_suffix("/mod");
     Some((of, inside.split('/').filter(|name| !matches!(*name, "lib" | "main")).collect()))
@@ -99,7 +95,7 @@ impl<'s> Modules<'s> {
         let file = self.0.get(&module)?;
         // Another module can offer the name as its own. A circle of such names would not compile.
         let offered = words.next().filter(|_| depth < 8).and_then(|word| {
-            let mut offers = file.names.iter().filter(|(name, is_offered)| *is_offered && name.ends_with(word));
+            let mut offers = file.names.iter().filter(|(name, exports)| *exports == Some(true) && name.ends_with(word));
             let (name, _) = offers.find(|(name, _)| name.rsplit("::").next() == Some(word))?;
             self.find(&module, name, depth + 1)
         });
@@ -109,28 +105,35 @@ impl<'s> Modules<'s> {
 
 #[test]
 fn a_circle_is_found_also_through_names_that_a_module_passes_on() {
-    let file = |path, names: &[(&'static str, bool)]| FileNames { path, names: names.to_vec() };
+    let file = |path, names: &[(&'static str, bool)]| FileNames {
+        path,
+        names: names.iter().map(|(name, exports)| (*name, Some(*exports))).collect(),
+    };
     let files = [
-        file("src/core/a/mod.rs", &[("one::One", true), ("two::Two", true)]),
-        file("src/core/a/one.rs", &[("super::Two", false)]),
-        file("src/core/a/two.rs", &[("crate::a::three::Three", false), ("std::fmt", false)]),
-        file("src/core/a/three.rs", &[("crate::four", false)]),
-        file("src/core/four.rs", &[("crate::a::One", false)]),
-        file("src/core/five.rs", &[("crate::four::Four", false)]),
+        file("src/dns/a/mod.rs", &[("one::One", true), ("two::Two", true)]),
+        file("src/dns/a/one.rs", &[("super::Two", false)]),
+        file("src/dns/a/two.rs", &[("crate::a::three::Three", false), ("std::fmt", false)]),
+        file("src/dns/a/three.rs", &[("crate::four", false)]),
+        file("src/dns/four.rs", &[("crate::a::One", false)]),
+        file("src/dns/five.rs", &[("crate::four::Four", false)]),
     ];
-    let found = large_circles(&files, &["src/core/"]);
-    assert_eq!(found, [["src/core/a/one.rs", "src/core/a/three.rs", "src/core/a/two.rs", "src/core/four.rs"]]);
-    assert!(large_circles(&files[..3], &["src/core/"]).is_empty());
+    let found = large_circles(&files);
+    assert_eq!(found, [["src/dns/a/one.rs", "src/dns/a/three.rs", "src/dns/a/two.rs", "src/dns/four.rs"]]);
+    assert!(large_circles(&files[..3]).is_empty());
 }
 
 #[test]
-fn features_may_not_need_each_other_even_through_different_files() {
-    let file = |path, name| FileNames { path, names: vec![(name, false)] };
+fn modules_may_not_import_each_other_even_through_different_files() {
+    let file = |path, name| FileNames { path, names: vec![(name, None)] };
     let files = [
-        file("src/features/zones/records.rs", "crate::features::views::ViewsFeature"),
-        file("src/features/views/state.rs", "crate::features::local::names"),
-        file("src/features/local/commands.rs", "crate::features::zones::compose"),
+        file("src/features/zones/records.rs", "crate::views::feature::ViewsFeature"),
+        file("src/features/views/feature.rs", "std::fmt"),
+        file("src/features/views/state.rs", "crate::local::names"),
+        file("src/features/local.rs", "crate::zones::compose"),
+        file("src/features/zones/mod.rs", "std::fmt"),
+        file("src/features/views/mod.rs", "std::fmt"),
     ];
-    assert_eq!(feature_circles(&files), BTreeSet::from([vec!["local", "views", "zones"]]));
-    assert!(feature_circles(&files[..2]).is_empty());
+    let expected = vec!["src/features/local", "src/features/views", "src/features/zones"];
+    assert_eq!(module_circles(&files), BTreeSet::from([expected]));
+    assert!(module_circles(&files[1..]).is_empty());
 }

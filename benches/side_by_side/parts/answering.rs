@@ -4,15 +4,14 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 
-use crate::Options;
 use crate::answers::{At, Comparison, HIGH, MODERATE, SATURATION};
 use crate::load::{self, Pace};
-use crate::plot;
 use crate::process::{Cpu, Group};
 use crate::report::{Bound, Report, cell};
 use crate::samples::Samples;
 use crate::servers::{Kind, version};
 use crate::zones::{Asks, Model};
+use crate::{Options, plot};
 
 pub(super) const SMALL: Model = Model { zones: 1, names: 1000 };
 const PEERS: [Kind; 4] = [Kind::Grapevine, Kind::Nsd, Kind::Knot, Kind::Bind];

@@ -1,10 +1,9 @@
 //! The parts about the cost of loading much data on one core: many zones, and a downloaded blocklist.
 
-use std::fs;
-use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
+use std::{fs, io};
 
 use super::answering::versions;
 use super::resolving::{DOMAINS, is_blocked, start_upstream};

@@ -5,10 +5,10 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use grapevine::metrics::Metrics;
-use grapevine::query_store::{NotedAnswer, QuerySettings, QueryStore};
-use grapevine::querylog::{AnswerSource, QuerySearch, WantedClients, WantedNames};
-use grapevine::zone::{Name, RecordType};
+use grapevine_answering::querylog::{AnswerSource, QuerySearch, WantedClients, WantedNames};
+use grapevine_dns::zone::{Name, RecordType};
+use grapevine_io::metrics::Metrics;
+use grapevine_io::query_store::{NotedAnswer, QuerySettings, QueryStore};
 
 use super::answering::{SMALL, compare, table};
 use crate::Options;

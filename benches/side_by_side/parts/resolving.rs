@@ -5,14 +5,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::answering::{ratios_to, table, versions};
-use crate::Options;
 use crate::answers::{At, Comparison, MODERATE, SATURATION, SLOW, rest};
-use crate::blocklist;
 use crate::load::{self, Pace};
 use crate::report::{Bound, Report, cell};
 use crate::samples::Samples;
 use crate::servers::{Kind, Server, Setup, Source};
 use crate::zones::{Asks, Model, Queries};
+use crate::{Options, blocklist};
 
 /// The first one only returns queries: no resolver can be faster.
 const RESOLVERS: [Kind; 5] = [Kind::Echo, Kind::Grapevine, Kind::Unbound, Kind::Dnsmasq, Kind::Kresd];

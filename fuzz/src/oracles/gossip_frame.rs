@@ -8,19 +8,20 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use grapevine::clock::Now;
-use grapevine::codec::{self, PROTOCOL};
-use grapevine::gossip::{ClusterKey, Keyring, MAX_PAYLOAD, NoiseStream, Opened, Sealer, Secrets};
-use grapevine::master::ZoneFile;
-use grapevine::membership::{Identity, MemberEntry, MemberRecord, MemberState, process_id};
-use grapevine::node::{Effect, Event, InboundId, Node, NodeConfig, RequestId, Severity, WAITING_BYTES};
-use grapevine::replica::ZoneState;
-use grapevine::report::WriteFailure;
-use grapevine::system_tables::LEVEL;
-use grapevine::zone::{Name, RecordType, ZoneContent};
+use grapevine_configuration::system_tables::LEVEL;
+use grapevine_dns::clock::Now;
+use grapevine_dns::codec::{self, PROTOCOL};
+use grapevine_dns::master::ZoneFile;
+use grapevine_dns::zone::{Name, RecordType, ZoneContent};
+use grapevine_io::gossip::{ClusterKey, Keyring, NoiseStream, Opened, Sealer, Secrets};
+use grapevine_membership::freshness::MAX_PAYLOAD;
+use grapevine_membership::report::WriteFailure;
+use grapevine_membership::swim::{Identity, MemberEntry, MemberRecord, MemberState, process_id};
+use grapevine_node::node::{Effect, Event, InboundId, Node, NodeConfig, RequestId, Severity, WAITING_BYTES};
+use grapevine_replication::ZoneState;
 use tokio::io::{AsyncWriteExt, DuplexStream, duplex};
 
-use super::kept::Kept;
+use grapevine_replication::kept::Kept;
 
 const CLUSTER: &str = "fuzzed";
 /// The node and its peer.

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use grapevine::master::{Level, Marker, ZoneFile, render};
-use grapevine::zone::{Name, RecordType, Zone, ZoneContent};
+use grapevine_dns::master::{Level, Marker, ZoneFile, render};
+use grapevine_dns::zone::{Name, RecordType, Zone, ZoneContent};
 
 /// The separator between the parts of the input.
 const SEPARATOR: &[u8] = b"\n;----\n";

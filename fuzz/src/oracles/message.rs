@@ -4,8 +4,8 @@
 //! It panics at every error that could confuse a client: wrong counts, names that point forward or are too long, bytes
 //! after the last record, and invalid rdata.
 
-use grapevine::zone::rdata::{self, Field};
-use grapevine::zone::{MAX_NAME, RecordType};
+use grapevine_dns::zone::rdata::{self, Field};
+use grapevine_dns::zone::{MAX_NAME, RecordType};
 
 /// The length of the header.
 pub(super) const HEADER: usize = 12;

@@ -4,8 +4,6 @@
 //! earlier ones. So there is one oracle, and every failure stays a test.
 
 pub mod gossip_frame;
-#[path = "../../../tests/sim/kept.rs"]
-mod kept;
 pub mod master_file;
 mod message;
 pub mod query;

@@ -9,14 +9,14 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use grapevine::answer::{
+use grapevine_answering::answer::{
     BlockedReply, Context, CookieSecrets, Cookies, Limited, Outcome, Policies, Resolves, Server, Transfer, Transport,
     answer,
 };
-use grapevine::cluster_state::ClusterSnapshot;
-use grapevine::master::ZoneFile;
-use grapevine::net::Dns64;
-use grapevine::zone::{Name, RecordType, ZoneSet};
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_dns::master::ZoneFile;
+use grapevine_dns::net::Dns64;
+use grapevine_dns::zone::{Name, RecordType, ZoneSet};
 
 use super::message::{HEADER, Message, Record};
 

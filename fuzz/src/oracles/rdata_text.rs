@@ -2,8 +2,8 @@
 //!
 //! The first two bytes are the type. The rest is used as rdata and as text.
 
-use grapevine::master::{parse_rdata, rdata_to_text};
-use grapevine::zone::{Name, RecordType, rdata};
+use grapevine_dns::master::{parse_rdata, rdata_to_text};
+use grapevine_dns::zone::{Name, RecordType, rdata};
 
 /// The longest rdata.
 const MAX_RDATA: usize = u16::MAX as usize;

@@ -6,15 +6,15 @@ use std::net::IpAddr;
 
 use axum::Json;
 use axum::extract::State;
+use grapevine_configuration::access::{Credential, CredentialKind, CredentialUse, RefusedAttempts, Rule, TsigKey};
+use grapevine_configuration::tables::{Author, Kind, Row};
+use grapevine_configuration::users::Token;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::cluster::{ANSWER_TIME, MemberReply};
+use grapevine_node::inquiry::{LastUses, ListRefusals, MemberRequest};
 use serde::{Deserialize, Serialize};
 
 use super::state::{AccessFeature, Ctx};
-use crate::access::{Credential, CredentialKind, CredentialUse, RefusedAttempts, Rule, TsigKey};
-use crate::api::api_request::{ApiRequest, get};
-use crate::cluster::{ANSWER_TIME, MemberReply};
-use crate::inquiry::{LastUses, ListRefusals, MemberRequest};
-use crate::tables::{Author, Kind, Row};
-use crate::users::Token;
 
 /// The tolerated clock skew between nodes. An earlier use belongs to a former entry with the same name.
 const CLOCKS_DIFFER_MS: u64 = 60_000;

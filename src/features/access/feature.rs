@@ -3,19 +3,21 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use grapevine_configuration::access::AccessRule;
+use grapevine_control::admin::ConsoleFile;
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::Admin;
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{Parts, Responders, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::console_file;
+use grapevine_control::feature::Feature;
+use grapevine_control::transaction::{Diagnostic, Effect, WarningCode};
+use grapevine_node::inquiry::{ApplyRevocations, LastUses, ListRefusals, StoreRemoval};
+
 use super::revocation::LogoutJob;
 use super::state::AccessFeature;
 use super::{commands, credentials, handlers};
-use crate::access::AccessRule;
-use crate::admin::routes::{ApiRoute, on};
-use crate::admin::{ConsoleFile, console_file};
-use crate::api::Needs::Admin;
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{Parts, Responders, Tasks};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::inquiry::{ApplyRevocations, LastUses, ListRefusals, StoreRemoval};
-use crate::transaction::{Diagnostic, Effect, WarningCode};
 
 impl Feature for AccessFeature {
     fn routes() -> Vec<ApiRoute> {

@@ -4,17 +4,17 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
+use grapevine_configuration::access::{AccessRule, ClientAction, Rule, RuleError, TsigKey};
+use grapevine_configuration::cluster_state::{EntryChange, ZoneKind};
+use grapevine_configuration::tables::RowChange;
+use grapevine_control::api::api_request::{ApiRequest, get, post_body};
+use grapevine_control::api::{ApiError, Caller, read};
+use grapevine_control::transaction::{ALL_MEMBERS, Confirmation};
+use grapevine_dns::zone::Name;
+use grapevine_io::host::random;
 use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
-use crate::access::{AccessRule, ClientAction, Rule, RuleError, TsigKey};
-use crate::api::api_request::{ApiRequest, get, post_body};
-use crate::api::{ApiError, Caller, read};
-use crate::cluster_state::{EntryChange, ZoneKind};
-use crate::host::random;
-use crate::tables::RowChange;
-use crate::transaction::{ALL_MEMBERS, Confirmation};
-use crate::zone::Name;
 
 /// A TSIG key with its secret.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -57,7 +57,8 @@ impl From<&TsigKey> for SharedKey {
     }
 }
 
-pub(crate) const TSIG_KEYS: ApiRequest<(), Vec<SharedKey>> = get("/v1/tsig", "The TSIG keys");
+/// Lists the TSIG keys.
+pub const TSIG_KEYS: ApiRequest<(), Vec<SharedKey>> = get("/v1/tsig", "The TSIG keys");
 
 pub(crate) async fn keys(State(shared): Ctx) -> Json<Vec<SharedKey>> {
     let mut keys: Vec<SharedKey> =
@@ -68,7 +69,8 @@ pub(crate) async fn keys(State(shared): Ctx) -> Json<Vec<SharedKey>> {
     Json(keys)
 }
 
-pub(crate) const ADD_TSIG_KEYS: ApiRequest<AddKeys, Vec<SharedKey>> = post_body("/v1/tsig", "Add TSIG keys");
+/// Adds TSIG keys.
+pub const ADD_TSIG_KEYS: ApiRequest<AddKeys, Vec<SharedKey>> = post_body("/v1/tsig", "Add TSIG keys");
 
 pub(crate) async fn add_keys(
     State(shared): Ctx,
@@ -92,7 +94,8 @@ pub(crate) async fn add_keys(
     Ok((shared.transactions.commit_config(&caller, EntryChange::AddKeys(keys), Some(ALL_MEMBERS)).await?, Json(added)))
 }
 
-pub(crate) const REMOVE_TSIG_KEY: ApiRequest<Name, ()> = post_body("/v1/tsig/remove", "Remove a TSIG key");
+/// Removes a TSIG key.
+pub const REMOVE_TSIG_KEY: ApiRequest<Name, ()> = post_body("/v1/tsig/remove", "Remove a TSIG key");
 
 pub(crate) async fn remove_key(
     State(shared): Ctx,
@@ -103,13 +106,15 @@ pub(crate) async fn remove_key(
     Ok((shared.revoke(removal.into(), &caller).await?, Json(())))
 }
 
-pub(crate) const RULES: ApiRequest<(), Vec<String>> = get("/v1/access", "The access rules for DNS clients");
+/// Lists the access rules.
+pub const RULES: ApiRequest<(), Vec<String>> = get("/v1/access", "The access rules for DNS clients");
 
 pub(crate) async fn rules(State(shared): Ctx) -> Json<Vec<String>> {
     Json(shared.cluster.decisions().rules())
 }
 
-pub(crate) const ADD_RULE: ApiRequest<String, AddedRule> = post_body("/v1/access/add", "Add a rule");
+/// Adds an access rule.
+pub const ADD_RULE: ApiRequest<String, AddedRule> = post_body("/v1/access/add", "Add a rule");
 
 pub(crate) async fn add_rule(
     State(shared): Ctx,
@@ -153,7 +158,8 @@ pub(crate) async fn add_rule(
     Ok((members, Json(AddedRule { rule: rule.to_string(), missing, warning })))
 }
 
-pub(crate) const REMOVE_RULE: ApiRequest<String, String> = post_body("/v1/access/remove", "Remove a rule");
+/// Removes an access rule.
+pub const REMOVE_RULE: ApiRequest<String, String> = post_body("/v1/access/remove", "Remove a rule");
 
 pub(crate) async fn remove_rule(
     State(shared): Ctx,

@@ -7,8 +7,9 @@ pub(crate) mod handlers;
 mod revocation;
 mod state;
 
-pub(crate) use commands::credentials::{report_unconfirmed, revoke};
+pub use commands::credentials::report_unconfirmed;
+pub(crate) use commands::credentials::revoke;
 pub use credentials::{CredentialsReport, LastUse, MadeBy, RefusedReport, SilentMember};
-pub(crate) use handlers::{ADD_RULE, ADD_TSIG_KEYS, REMOVE_RULE, REMOVE_TSIG_KEY, RULES, TSIG_KEYS};
+pub use handlers::{ADD_RULE, ADD_TSIG_KEYS, REMOVE_RULE, REMOVE_TSIG_KEY, RULES, TSIG_KEYS};
 pub use handlers::{AddKeys, AddedRule, SharedKey};
-pub(crate) use state::AccessFeature;
+pub use state::AccessFeature;

@@ -11,21 +11,21 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use futures_util::future::join_all;
+use grapevine_configuration::access::{EndedSessions, Removal, Revocations};
+use grapevine_configuration::blocking::ChangeRefused;
+use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange};
+use grapevine_configuration::tables::TableError;
+use grapevine_control::api::{ApiError, Caller};
+use grapevine_control::cluster::jobs::Job;
+use grapevine_control::cluster::{CommandFailed, others};
+use grapevine_control::transaction::Confirmation;
+use grapevine_io::host::wall_ms;
+use grapevine_node::inquiry::{ApplyRevocations, StoreRemoval};
+use grapevine_node::node::{CommandError, MemberStatus, NodeStatus, Part};
+use grapevine_replication::{EditOrigin, EditSource};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::state::AccessFeature;
-use crate::access::{EndedSessions, Removal, Revocations};
-use crate::api::{ApiError, Caller};
-use crate::blocking::ChangeRefused;
-use crate::cluster::jobs::Job;
-use crate::cluster::{CommandFailed, others};
-use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::host::wall_ms;
-use crate::inquiry::{ApplyRevocations, StoreRemoval};
-use crate::node::{CommandError, MemberStatus, NodeStatus, Part};
-use crate::replica::{EditOrigin, EditSource};
-use crate::tables::TableError;
-use crate::transaction::Confirmation;
 
 /// How long this node's disk may take before another member is asked to store a revocation.
 const DISK_TIME: Duration = Duration::from_secs(10);

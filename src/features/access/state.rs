@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_control::cluster::{Cluster, Component, Parts};
+use grapevine_control::transaction::Transactions;
+use grapevine_io::audit::AuditJournal;
 
-use crate::audit::AuditJournal;
-use crate::cluster::{Cluster, Component, Parts};
-use crate::transaction::Transactions;
-
-pub(crate) struct AccessFeature {
+/// TSIG keys, access rules and API tokens.
+pub struct AccessFeature {
     pub(super) cluster: Cluster,
     pub(super) transactions: Arc<Transactions>,
     pub(super) audit: Arc<AuditJournal>,

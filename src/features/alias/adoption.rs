@@ -6,19 +6,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_control::api::ApiError;
+use grapevine_control::cluster::Cluster;
+use grapevine_dns::observation::{AliasObservation, AliasTarget, Observation, replace_observations};
+use grapevine_dns::zone::{Alias, Change, Name, RecordType, Zone, ZoneSet, address_in, address_record};
+use grapevine_node::node::{Command, Edit};
+use grapevine_replication::EditSource;
 use tokio::time::timeout;
 
 use super::notices::{MAX_TOLD, zone_remarks};
 use super::state::AliasFeature;
 use super::target::TargetResolver;
-use crate::alias::{AliasEnd, TargetLookup, alias_end};
-use crate::api::ApiError;
-use crate::cluster::Cluster;
-use crate::cluster_state::ClusterSnapshot;
-use crate::node::{Command, Edit};
-use crate::observation::{AliasObservation, AliasTarget, Observation, replace_observations};
-use crate::replica::EditSource;
-use crate::zone::{Alias, Change, Name, RecordType, Zone, ZoneSet, address_in, address_record};
+use crate::alias::logic::{AliasEnd, TargetLookup, alias_end};
 
 /// The number of a zone's latest versions in which flattened aliases are looked for.
 const VERSIONS_SEARCHED: usize = 200;

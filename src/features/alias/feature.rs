@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::join_all;
+use grapevine_control::api::Caller;
+use grapevine_control::cluster::{ClusterFacts, Gauge, Notice, Parts, Problem, Status, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::feature::Feature;
+use grapevine_control::transaction::{Effect, FollowUp};
 
 use super::jobs::{AliasCleanupJob, AliasJob};
 use super::state::AliasFeature;
 use super::target::TargetResolver;
-use crate::api::Caller;
-use crate::cluster::{ClusterFacts, Gauge, Notice, Parts, Problem, Status, Tasks};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::transaction::{Effect, FollowUp};
 
 impl Feature for AliasFeature {
     fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {

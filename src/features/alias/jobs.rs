@@ -4,18 +4,18 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_control::cluster::jobs::{Job, Owner};
+use grapevine_control::cluster::{Cluster, CommandFailed};
+use grapevine_control::job_schedule::Limits;
+use grapevine_dns::observation::{Observation, replace_observations};
+use grapevine_dns::zone::{Alias, Change, Name, Zone};
+use grapevine_io::gossip::SystemClock;
 use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
 use super::target::TargetResolver;
-use crate::alias::{AliasEnd, AliasFollower, AliasStep, TargetLookup, alias_end, stale_alias_observations};
-use crate::cluster::jobs::{Job, Owner};
-use crate::cluster::{Cluster, CommandFailed};
-use crate::cluster_state::ClusterSnapshot;
-use crate::gossip::SystemClock;
-use crate::jobs::Limits;
-use crate::observation::{Observation, replace_observations};
-use crate::zone::{Alias, Change, Name, Zone};
+use crate::alias::logic::{AliasEnd, AliasFollower, AliasStep, TargetLookup, alias_end, stale_alias_observations};
 
 /// The most aliases that are updated concurrently, and thus in one version.
 const MAX_UPDATES: usize = 1024;

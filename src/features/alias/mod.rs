@@ -3,10 +3,11 @@
 mod adoption;
 mod feature;
 mod jobs;
+pub mod logic;
 mod notices;
 mod state;
 mod target;
 
 pub(crate) use adoption::adopt_aliases;
 pub(crate) use notices::{alias_addresses, alias_comments, all_remarks, zone_remarks};
-pub(crate) use state::AliasFeature;
+pub use state::AliasFeature;

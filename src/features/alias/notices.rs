@@ -4,18 +4,18 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::{ClusterSnapshot, ZoneKind, ZoneOperation};
+use grapevine_control::api::Caller;
+use grapevine_control::cluster::Gauge;
+use grapevine_control::transaction::{Diagnostic, WarningCode, ZoneEffect};
+use grapevine_dns::observation::{AliasObservation, AliasTarget, NameAddresses};
+use grapevine_dns::text::span;
+use grapevine_dns::zone::{Alias, Name, RecordType, Zone, lua_warning};
+use grapevine_io::host::unix_time;
 use tokio::time::{Instant, sleep};
 
 use super::state::AliasFeature;
-use crate::alias::FORMER_ADDRESS_TIME;
-use crate::api::Caller;
-use crate::cluster::Gauge;
-use crate::cluster_state::{ClusterSnapshot, ZoneKind, ZoneOperation};
-use crate::host::unix_time;
-use crate::observation::{AliasObservation, AliasTarget, NameAddresses};
-use crate::text::span;
-use crate::transaction::{Diagnostic, WarningCode, ZoneEffect};
-use crate::zone::{Alias, Name, RecordType, Zone, lua_warning};
+use crate::alias::logic::FORMER_ADDRESS_TIME;
 
 /// The maximum number of names reported per zone.
 pub(super) const MAX_TOLD: usize = 20;

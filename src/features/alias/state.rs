@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use crate::cluster::{Cluster, Component, Parts};
-use crate::resolver::ResolverSlot;
-use crate::serve::ClientAnswers;
+use grapevine_control::cluster::{Cluster, Component, Parts};
+use grapevine_io::resolver::ResolverSlot;
+use grapevine_io::serve::ClientAnswers;
 
-pub(crate) struct AliasFeature {
+/// ALIAS records.
+pub struct AliasFeature {
     pub(super) cluster: Cluster,
     pub(super) resolver: Arc<ResolverSlot>,
     pub(super) answers: ClientAnswers,

@@ -6,16 +6,16 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_dns::observation::OwnName;
+use grapevine_dns::zone::{Alias, Name, RecordType, ViewName};
+use grapevine_io::host::wall_ms;
+use grapevine_io::resolver::{FoundAddresses, ResolverSlot, by_system, real_addresses};
+use grapevine_io::serve::ClientAnswers;
 use quick_cache::sync::Cache;
 use tokio::sync::Semaphore;
 
-use crate::alias::{AliasEnd, TargetLookup, alias_end, is_of_other_view};
-use crate::cluster_state::ClusterSnapshot;
-use crate::host::wall_ms;
-use crate::observation::OwnName;
-use crate::resolver::{FoundAddresses, ResolverSlot, by_system, real_addresses};
-use crate::serve::ClientAnswers;
-use crate::zone::{Alias, Name, RecordType, ViewName};
+use crate::alias::logic::{AliasEnd, TargetLookup, alias_end, is_of_other_view};
 
 /// The TTL of answers that carry none, such as those of the system resolver.
 const USUAL_TTL: Duration = Duration::from_secs(30);

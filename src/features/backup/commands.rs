@@ -6,14 +6,14 @@ use std::os::unix::fs::{MetadataExt, chown, lchown};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use grapevine_dns::text::plural;
+use grapevine_io::host::wall_ms;
+use grapevine_io::private_file;
+use grapevine_io::store::{Backup, BackupError, BackupHead, BackupZone, StoreSnapshot};
 use serde::Serialize;
 
 use super::restore_job::RESTORE_FILE;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
-use crate::host::wall_ms;
-use crate::private_file;
-use crate::store::{Backup, BackupError, BackupHead, BackupZone, StoreSnapshot};
-use crate::text::plural;
 
 /// How many zones are listed; JSON has them all.
 const SHOWN: usize = 20;
@@ -74,7 +74,7 @@ pub(crate) fn back_up(args: &BackupArgs) -> Result<Exit, CommandFailure> {
     }
     let mut part = args.file.clone();
     part.as_mut_os_string().push(".part");
-    let written = write(args, &part).and_then(|()| Ok(Backup::read(&part)?));
+    let written = write(args, &part).and_then(|()| Backup::read(&part).map_err(failure));
     let backup = written.inspect_err(|_| {
         // The new file is useless. An earlier backup stays as it is.
         let _ = fs::remove_file(&part);
@@ -88,9 +88,9 @@ pub(crate) fn back_up(args: &BackupArgs) -> Result<Exit, CommandFailure> {
 }
 
 pub(crate) fn restore(args: &RestoreArgs) -> Result<Exit, CommandFailure> {
-    let backup = Backup::read(&args.file)?;
+    let backup = Backup::read(&args.file).map_err(failure)?;
     let Some(data) = &args.data else { return show(&args.file, &backup, args.json.json, "whole") };
-    backup.restore(data)?;
+    backup.restore(data).map_err(failure)?;
     private_file::create(&data.join(RESTORE_FILE))
         .and_then(|mut file| write!(file, "{}", backup.head.taken_ms).and_then(|()| file.sync_all()))
         .and_then(|()| give_to_service(data))
@@ -115,7 +115,10 @@ fn write(args: &BackupArgs, part: &Path) -> Result<(), CommandFailure> {
     let file = private_file::create(part).map_err(failed)?;
     let mut out = BufWriter::new(file);
     match &args.data {
-        Some(data) => StoreSnapshot::of_directory(data)?.write(&BackupHead::new(wall_ms(), "", ""), &mut out)?,
+        Some(data) => {
+            let snapshot = StoreSnapshot::of_directory(data).map_err(failure)?;
+            snapshot.write(&BackupHead::new(wall_ms(), "", ""), &mut out).map_err(failure)?
+        }
         None => ask(args.control.client()?.backup(&mut |bytes| out.write_all(bytes)))?,
     }
     let file = out.into_inner().map_err(|error| failed(error.into_error()))?;
@@ -145,8 +148,6 @@ fn show(file: &Path, backup: &Backup, json: bool, done: &str) -> Result<Exit, Co
     Ok(Exit::Ok)
 }
 
-impl From<BackupError> for CommandFailure {
-    fn from(error: BackupError) -> CommandFailure {
-        CommandFailure::new(Exit::No, error)
-    }
+fn failure(error: BackupError) -> CommandFailure {
+    CommandFailure::new(Exit::No, error)
 }

@@ -8,26 +8,27 @@ use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use futures_util::stream;
+use grapevine_control::admin::routes::{ApiRoute, get};
+use grapevine_control::api::ApiError;
+use grapevine_control::api::Needs::Admin;
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{Cluster, Component, Parts, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::feature::Feature;
+use grapevine_io::ports::BackupRequest;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use super::commands;
 use super::restore_job::{RESTORE_FILE, RestoreJob};
-use crate::admin::routes::{ApiRoute, get};
-use crate::api::ApiError;
-use crate::api::Needs::Admin;
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{Cluster, Component, Parts, Tasks};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::ports::BackupRequest;
 
 /// The maximum number of backup chunks buffered for a slow reader.
 const WAITING: usize = 4;
 /// How long a backup waits for a node that is starting.
 const START_TIME: Duration = Duration::from_secs(3);
 
-pub(crate) struct BackupFeature {
+/// Backup and restore.
+pub struct BackupFeature {
     cluster: Cluster,
     backups: mpsc::Sender<BackupRequest>,
 }

@@ -4,5 +4,5 @@ pub(crate) mod commands;
 mod feature;
 mod restore_job;
 
-pub(crate) use feature::BackupFeature;
-pub(crate) use restore_job::RESTORE_FILE;
+pub use feature::BackupFeature;
+pub use restore_job::RESTORE_FILE;

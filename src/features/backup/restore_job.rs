@@ -6,18 +6,17 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-
-use crate::cluster::jobs::Job;
-use crate::cluster::{Cluster, CommandFailed};
-use crate::cluster_state::ClusterSnapshot;
-use crate::host::wall_ms;
-use crate::node::{Command, CommandError, Edit};
-use crate::replica::{CatalogDraft, EditSource, NoteKind, catalog_notes};
-use crate::zone::{Name, Zone, catalog_name, serial_gt};
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_control::cluster::jobs::Job;
+use grapevine_control::cluster::{Cluster, CommandFailed};
+use grapevine_dns::zone::{Name, Zone, catalog_name, serial_gt};
+use grapevine_io::host::wall_ms;
+use grapevine_node::node::{Command, CommandError, Edit};
+use grapevine_replication::{CatalogDraft, EditSource, NoteKind, catalog_notes};
 
 /// The file that `grapevine restore` leaves in the data directory, until the node has completed the restore. It has the time of
 /// the backup, in milliseconds since 1970.
-pub(crate) const RESTORE_FILE: &str = "restored";
+pub const RESTORE_FILE: &str = "restored";
 
 /// The least step of a serial. It covers a year of serials in the form YYYYMMDDnn.
 const LEAST_STEP: u64 = 1_000_000;

@@ -7,18 +7,20 @@ use std::net::{IpAddr, Ipv4Addr};
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use grapevine_configuration::blocking::{
+    BlockingChange, GroupClients, ListPurpose, RuleScope, Subject, checked_source, is_generated,
+};
+use grapevine_configuration::policy::{Hours, POLICY_ZONE, Pause, Schedule, group_of, group_origin};
+use grapevine_control::api::api_request::{ApiRequest, post_body};
+use grapevine_control::api::{ApiError, ErrorCode, parse_origin, read};
+use grapevine_control::cluster::blocking;
+use grapevine_control::transaction::{Edited, EditedResponse, Requester, respond};
+use grapevine_dns::zone::Name;
+use grapevine_node::node::Part;
 use serde::{Deserialize, Serialize};
 
 use super::messages::reason;
 use super::state::{BlockingFeature, Ctx};
-use crate::api::api_request::{ApiRequest, post_body};
-use crate::api::{ApiError, ErrorCode, parse_origin, read};
-use crate::blocking::{BlockingChange, GroupClients, ListPurpose, RuleScope, Subject, checked_source, is_generated};
-use crate::cluster::blocking;
-use crate::node::Part;
-use crate::policy::{Hours, POLICY_ZONE, Pause, Schedule, group_of, group_origin};
-use crate::transaction::{Edited, EditedResponse, Requester, respond};
-use crate::zone::Name;
 
 /// Names to block, allow or unblock.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]

@@ -3,23 +3,25 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use grapevine_configuration::blocking::ListPurpose;
+use grapevine_configuration::settings::strings;
+use grapevine_control::admin::ConsoleFile;
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::{Admin, Editor, PolicyEditor, PolicyReader, Reader};
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{ClusterFacts, Notice, Parts, Problem, Reports, Responders, Status, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::console_file;
+use grapevine_control::feature::Feature;
+use grapevine_control::transaction::{ChangeOptions, Diagnostic, Effect};
+use grapevine_membership::report::{NodeDetails, NodeReport};
+use grapevine_node::inquiry::ListStates;
+
 use super::lists::inherited_files::InheritedFiles;
 use super::lists::packing::UnpackJob;
 use super::lists::refresh::{ApproveFilesJob, ListJob};
 use super::state::BlockingFeature;
 use super::{change, commands, filters, list_states, report, warnings};
-use crate::admin::routes::{ApiRoute, on};
-use crate::admin::{ConsoleFile, console_file};
-use crate::api::Needs::{Admin, Editor, PolicyEditor, PolicyReader, Reader};
-use crate::blocking::ListPurpose;
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notice, Parts, Problem, Reports, Responders, Status, Tasks};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::inquiry::ListStates;
-use crate::report::{NodeDetails, NodeReport};
-use crate::settings::strings;
-use crate::transaction::{ChangeOptions, Diagnostic, Effect};
 
 impl Feature for BlockingFeature {
     fn routes() -> Vec<ApiRoute> {

@@ -6,19 +6,19 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
+use grapevine_configuration::blocking::{
+    BlockingChange, ListDraft, REWRITING_FILTERS, SERVICES_FILE, WantedFilter, filter_of, without_quote,
+};
+use grapevine_configuration::policy::{Schedule, is_short_name};
+use grapevine_control::api::ApiError;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_io::host::spawn_blocking;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout};
 
 use super::change::bad;
 use super::lists::services::download_services;
 use super::state::{BlockingFeature, Ctx};
-use crate::api::ApiError;
-use crate::api::api_request::{ApiRequest, get};
-use crate::blocking::{
-    BlockingChange, ListDraft, REWRITING_FILTERS, SERVICES_FILE, WantedFilter, filter_of, without_quote,
-};
-use crate::host::spawn_blocking;
-use crate::policy::{Schedule, is_short_name};
 
 /// How long a download of the registry is reused, and a failed one.
 const KEEP: Duration = Duration::from_hours(1);

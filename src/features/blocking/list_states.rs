@@ -3,17 +3,17 @@
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use grapevine_configuration::blocking::ListState;
+use grapevine_configuration::encryption::LockedUrl;
+use grapevine_configuration::policy::list_origin;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::api::{ApiError, Caller, Remedy};
+use grapevine_control::cluster::{Answers, ClusterFacts, Notice, Problem};
+use grapevine_io::host::wall_ms;
+use grapevine_node::inquiry::ListStates;
+use grapevine_node::node::NodeStatus;
 
 use super::state::{BlockingFeature, Ctx};
-use crate::api::api_request::{ApiRequest, get};
-use crate::api::{ApiError, Caller, Remedy};
-use crate::blocking::ListState;
-use crate::cluster::{Answers, ClusterFacts, Notice, Problem};
-use crate::encryption::LockedUrl;
-use crate::host::wall_ms;
-use crate::inquiry::ListStates;
-use crate::node::NodeStatus;
-use crate::policy::list_origin;
 
 /// How long a list may fail to refresh before a notice appears, in milliseconds.
 const QUIET_MS: u64 = 3 * 86_400_000;

@@ -1,10 +1,10 @@
 //! The messages about rules that decide an answer, and about parts of the configuration that have no effect.
 
-use crate::answer::{PolicyEffect, PolicyRule};
-use crate::blocking::Blocklist;
-use crate::migration::IgnoredRecord;
-use crate::policy::{POLICY_ZONE, group_of, list_of};
-use crate::zone::Name;
+use grapevine_answering::answer::{PolicyEffect, PolicyRule};
+use grapevine_configuration::blocking::Blocklist;
+use grapevine_configuration::migration::IgnoredRecord;
+use grapevine_configuration::policy::{POLICY_ZONE, group_of, list_of};
+use grapevine_dns::zone::Name;
 
 /// Adds the remedy to the reason why a record has no effect.
 pub(super) fn with_remedy(mut ignored: IgnoredRecord) -> IgnoredRecord {

@@ -8,25 +8,25 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
+use grapevine_configuration::blocking::{
+    Blocking, BlockingRefusal, ListPurpose, ListState, ListedName, RuleEffect, RuleScope, Subject, device_rules,
+    filter_of, filter_url, listed_names, rule_count,
+};
+use grapevine_configuration::encryption::{is_sealed_url, shown_url, without_credentials};
+use grapevine_configuration::migration::IgnoredRecord;
+use grapevine_configuration::policy::{GroupMember, Hours, Pause, Schedule, policy_zone};
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::api::{ApiError, Caller, JSON, Needs, Remedy, parse_origin, streamed};
+use grapevine_control::cluster;
+use grapevine_control::transaction::pauses_message;
+use grapevine_dns::zone::Name;
+use grapevine_io::host::wall_ms;
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::messages::with_remedy;
 use super::state::{BlockingFeature, Ctx};
-use crate::api::api_request::{ApiRequest, get};
-use crate::api::{ApiError, Caller, JSON, Needs, Remedy, parse_origin, streamed};
-use crate::blocking::{
-    Blocking, BlockingRefusal, ListPurpose, ListState, ListedName, RuleEffect, RuleScope, Subject, device_rules,
-    filter_of, filter_url, listed_names, rule_count,
-};
-use crate::cluster::versions;
-use crate::encryption::{is_sealed_url, shown_url, without_credentials};
-use crate::features::local::answered_owner;
-use crate::host::wall_ms;
-use crate::migration::IgnoredRecord;
-use crate::policy::{GroupMember, Hours, Pause, Schedule, policy_zone};
-use crate::transaction::pauses_message;
-use crate::zone::Name;
+use crate::local::answered_owner;
 
 /// The blocking configuration, without the names.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -63,9 +63,10 @@ pub struct DeviceRuleReport {
 /// A name in a policy zone.
 #[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "ListedName")]
-pub(crate) struct NameReport {
+pub struct NameReport {
+    /// The rule.
     #[serde(flatten)]
-    pub(crate) rule: ListedName,
+    pub rule: ListedName,
     /// The local name that is answered despite this block rule. It needs the permission to list local names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) local_name: Option<Name>,
@@ -158,7 +159,8 @@ fn yes() -> bool {
     true
 }
 
-pub(crate) const BLOCKING: ApiRequest<(), BlockingReport> =
+/// Reports the lists, groups and pauses.
+pub const BLOCKING: ApiRequest<(), BlockingReport> =
     get("/v1/blocking", "The blocking configuration: blocklists, groups and pauses");
 
 pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Result<Json<BlockingReport>, ApiError> {
@@ -239,14 +241,15 @@ async fn missing_counts(shared: &BlockingFeature, states: &[ListState]) -> Resul
     let is_counted = |name: &str| states.iter().any(|state| state.name == name && state.rules.is_some());
     let lists = zones.state().blocking().lists.iter().filter(|list| !is_counted(&list.name));
     let lists = Vec::from_iter(lists.filter_map(|list| Some((list.name.clone(), Arc::clone(zones.get(&list.zone)?)))));
-    versions::blocking(move || lists.into_iter().map(|(name, zone)| (name, rule_count(&zone))).collect()).await
+    cluster::blocking(move || lists.into_iter().map(|(name, zone)| (name, rule_count(&zone))).collect()).await
 }
 
 fn network_of(client: &GroupMember) -> Option<IpNet> {
     if let GroupMember::Network(network) = client { Some(*network) } else { None }
 }
 
-pub(crate) const POLICY_NAMES: ApiRequest<(), Vec<NameReport>> =
+/// Lists the rules of a policy zone.
+pub const POLICY_NAMES: ApiRequest<(), Vec<NameReport>> =
     get("/v1/zones/{origin}/names", "The names that a policy zone blocks and allows");
 
 /// The names that a policy zone blocks and allows. Without the zone, there are none.

@@ -3,17 +3,18 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_configuration::blocking::{FILTER_SOURCE, ListState};
+use grapevine_configuration::encryption::KeySealer;
+use grapevine_control::cluster::{Cluster, Component, Parts};
+use grapevine_control::transaction::Transactions;
+use grapevine_io::serve::ClientAnswers;
 use tokio::sync::watch;
 
 use super::filters::CachedFilters;
-use crate::blocking::{FILTER_SOURCE, ListState};
-use crate::cluster::{Cluster, Component, Parts};
-use crate::encryption::KeySealer;
-use crate::features::devices::DevicesFeature;
-use crate::serve::ClientAnswers;
-use crate::transaction::Transactions;
+use crate::devices::DevicesFeature;
 
-pub(crate) struct BlockingFeature {
+/// Blocking rules, lists, groups and pauses.
+pub struct BlockingFeature {
     pub(super) cluster: Cluster,
     pub(super) transactions: Arc<Transactions>,
     pub(super) answers: ClientAnswers,

@@ -4,23 +4,24 @@ use std::collections::BTreeSet;
 use std::slice;
 use std::sync::Arc;
 
-use super::messages::broken_warning;
-use super::state::BlockingFeature;
-use crate::answer::PolicyEffect;
-use crate::blocking::{
+use grapevine_answering::answer::PolicyEffect;
+use grapevine_configuration::blocking::{
     BlockingChange, ClientGroup, DeviceRule, ListPurpose, PolicyZone, RuleScope, Subject, is_generated, rule_count,
 };
-use crate::cluster_state::{ClusterSnapshot, EntryChange, ZoneKind};
-use crate::features::local::{answered_owner, local_matches};
-use crate::host::unix_time;
-use crate::local::{LocalRecord, LocalSettings};
-use crate::migration::{dropped_old_form, is_old_form, is_screened};
-use crate::node::{Declare, Part};
-use crate::policy::{GroupMember, Hours, group_of, policy_zone};
-use crate::settings::strings;
-use crate::text::shell_word;
-use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect, pauses_message};
-use crate::zone::{Name, Record, Zone};
+use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange, ZoneKind};
+use grapevine_configuration::local::{LocalRecord, LocalSettings};
+use grapevine_configuration::migration::{dropped_old_form, is_old_form, is_screened};
+use grapevine_configuration::policy::{GroupMember, Hours, group_of, policy_zone};
+use grapevine_configuration::settings::strings;
+use grapevine_control::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect, pauses_message};
+use grapevine_dns::text::shell_word;
+use grapevine_dns::zone::{Name, Record, Zone};
+use grapevine_io::host::unix_time;
+use grapevine_node::node::{Declare, Part};
+
+use super::messages::broken_warning;
+use super::state::BlockingFeature;
+use crate::local::{answered_owner, local_matches};
 
 /// The most overriding rules that an outcome names.
 pub(super) const MAX_WARNINGS: usize = 10;
@@ -149,7 +150,7 @@ fn of_zones(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
             (Some(old), Some(new)) if is_own && old < new => "earlier schedules",
             _ => return None,
         };
-        zone.effect_on(zones, name).filter(|effect| (*effect == PolicyEffect::Allowed) != new.is_allowed)?;
+        PolicyEffect::of(zone, zones, name).filter(|effect| (*effect == PolicyEffect::Allowed) != new.is_allowed)?;
         let (verb, command) = if new.is_allowed { ("blocks", "allow") } else { ("allows", "block") };
         let owner = group.as_ref().map_or("a rule".to_owned(), |group| format!("the group {group}"));
         let (name, when) = (new.subject.to_text(), zone.hours.map_or_default(|hours| format!(" {hours}")));
@@ -236,7 +237,7 @@ fn blocked_among(zones: &ClusterSnapshot, names: &BTreeSet<Name>) -> BTreeSet<Na
     let all = if names.is_empty() { return BTreeSet::new() } else { Vec::from_iter(edited_zones(zones)) };
     let pairs = names.iter().flat_map(|name| all.iter().map(move |zone| (name, zone))).take(MAX_LOOKUPS);
     let blocked =
-        pairs.filter(|(name, zone)| zone.effect_on(zones, name).is_some_and(|it| it != PolicyEffect::Allowed));
+        pairs.filter(|(name, zone)| PolicyEffect::of(zone, zones, name).is_some_and(|it| it != PolicyEffect::Allowed));
     let index = &zones.state().clients().device_rules;
     let candidates = index.candidates();
     let pairs = names.iter().flat_map(|name| {

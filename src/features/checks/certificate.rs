@@ -3,15 +3,14 @@
 use std::io;
 use std::sync::{Arc, LazyLock};
 
+use grapevine_dns::observation::ProbeFailure;
+use grapevine_dns::zone::CertificateCheck;
+use grapevine_io::certificate::validity;
+use grapevine_io::resolver::client_config;
 use rustls::client::Resumption;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, SignatureScheme};
-
-use crate::certificate::validity;
-use crate::observation::ProbeFailure;
-use crate::resolver::client_config;
-use crate::zone::CertificateCheck;
 
 const ALPN: &[u8] = b"http/1.1";
 
@@ -28,7 +27,8 @@ pub(super) fn tls_config(check: CertificateCheck) -> Arc<ClientConfig> {
 }
 
 fn unauthenticated(checks_expiry: bool) -> ClientConfig {
-    let builder = ClientConfig::builder_with_provider(crate::tls_provider()).with_safe_default_protocol_versions();
+    let builder = ClientConfig::builder_with_provider(grapevine_io::tls_provider::tls_provider())
+        .with_safe_default_protocol_versions();
     let builder = builder.expect("the provider has cipher suites for every version").dangerous();
     builder.with_custom_certificate_verifier(Arc::new(AnyIssuer { checks_expiry })).with_no_client_auth()
 }
@@ -100,7 +100,7 @@ impl ServerCertVerifier for AnyIssuer {
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         // No signature is verified, so the provider need not know the algorithm.
-        let known = crate::tls_provider().signature_verification_algorithms.supported_schemes();
+        let known = grapevine_io::tls_provider::tls_provider().signature_verification_algorithms.supported_schemes();
         [known, vec![SignatureScheme::ECDSA_NISTP521_SHA512, SignatureScheme::ED448]].concat()
     }
 }

@@ -1,11 +1,12 @@
 //! Finds the addresses whose probes a change of the setting `checks.networks` ends.
 
-use crate::checks::ProbeNetworks;
-use crate::net::network;
-use crate::observation::NameAddresses;
-use crate::settings::strings;
-use crate::transaction::{Diagnostic, Effect, WarningCode};
-use crate::zone::{Name, Zone};
+use grapevine_configuration::settings::strings;
+use grapevine_control::transaction::{Diagnostic, Effect, WarningCode};
+use grapevine_dns::net::network;
+use grapevine_dns::observation::NameAddresses;
+use grapevine_dns::zone::{Name, Zone};
+
+use crate::checks::logic::ProbeNetworks;
 
 /// The most names in the warnings about one change.
 const MAX_WARNINGS: usize = 10;

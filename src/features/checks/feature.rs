@@ -2,6 +2,17 @@
 
 use std::sync::Arc;
 
+use grapevine_control::admin::ConsoleFile;
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Caller;
+use grapevine_control::api::Needs::Reader;
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{ClusterFacts, Gauge, Notice, Parts, Responders, Status, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::console_file;
+use grapevine_control::feature::Feature;
+use grapevine_control::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
+use grapevine_membership::report::{NodeDetails, NodeReport};
 use parking_lot::Mutex;
 
 use super::commands::{edit, list};
@@ -10,17 +21,7 @@ use super::state::ChecksFeature;
 use super::upkeep::CheckUpkeepJob;
 use super::votes::AskVotes;
 use super::{handlers, maintenance};
-use crate::admin::routes::{ApiRoute, on};
-use crate::admin::{ConsoleFile, console_file};
-use crate::api::Caller;
-use crate::api::Needs::Reader;
-use crate::checks::ProbeNetworks;
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Gauge, Notice, Parts, Responders, Status, Tasks};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::report::{NodeDetails, NodeReport};
-use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
+use crate::checks::logic::ProbeNetworks;
 
 impl Feature for ChecksFeature {
     fn routes() -> Vec<ApiRoute> {

@@ -7,15 +7,15 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use futures_util::future::join_all;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::api::{ApiError, Caller, parse_origin};
+use grapevine_control::cluster::blocking;
+use grapevine_dns::zone::{Name, Zone};
 use serde::{Deserialize, Serialize};
 
 use super::report::CheckReport;
 use super::state::{ChecksFeature, Ctx};
-use crate::api::api_request::{ApiRequest, get};
-use crate::api::{ApiError, Caller, parse_origin};
-use crate::checks::{Probers, TargetId, Vote};
-use crate::cluster::blocking;
-use crate::zone::{Name, Zone};
+use crate::checks::logic::{Probers, TargetId, Vote};
 
 /// A page of the checked names.
 #[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]

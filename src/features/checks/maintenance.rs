@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use crate::observation::NameAddresses;
-use crate::transaction::ZoneEffect;
-use crate::zone::{Change, CheckRecord, Name, Record, RecordKey, RecordType, Zone, ZoneSet};
+use grapevine_control::transaction::ZoneEffect;
+use grapevine_dns::observation::NameAddresses;
+use grapevine_dns::zone::{Change, CheckRecord, Name, Record, RecordKey, RecordType, Zone, ZoneSet};
 
 /// The warning about a maintenance or a removal that leaves clients only addresses that do not work.
 pub(super) fn loss(before: &ZoneSet, edit: &ZoneEffect<'_>) -> Option<String> {

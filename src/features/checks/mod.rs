@@ -1,10 +1,11 @@
-//! Health checks: probes the addresses of names with CHECK records, and records which ones are dead. [`crate::checks`] decides.
+//! Health checks: probes the addresses of names with CHECK records, and records which ones are dead. [`crate::checks::logic`] decides.
 
 mod certificate;
 mod commands;
 mod ended_probes;
 mod feature;
 mod handlers;
+pub mod logic;
 mod maintenance;
 mod monitoring;
 mod probe;
@@ -16,5 +17,5 @@ mod votes;
 
 pub(crate) use commands::list::render_check;
 pub use report::{AddressHealth, CheckReport, CheckedAddress, ProbeResult};
-pub(crate) use state::ChecksFeature;
+pub use state::ChecksFeature;
 pub use state::ProbeSockets;

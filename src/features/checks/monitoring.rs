@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use grapevine_control::api::Caller;
+use grapevine_control::cluster::{Audience, Gauge, Notice, Problem};
+use grapevine_control::transaction::ZoneEffect;
+use grapevine_dns::text::{plural, span};
+use grapevine_dns::zone::{CheckRecord, Record, RecordType};
+use grapevine_node::node::NodeStatus;
+
 use super::report::{AddressHealth, CheckReport, CheckedAddress};
 use super::state::ChecksFeature;
-use crate::api::Caller;
-use crate::cluster::{Audience, Gauge, Notice, Problem};
-use crate::node::NodeStatus;
-use crate::text::{plural, span};
-use crate::transaction::ZoneEffect;
-use crate::zone::{CheckRecord, Record, RecordType};
 
 /// The most notices in `status`, and the most warnings about one edit.
 const MAX_NOTICES: usize = 20;

@@ -3,17 +3,17 @@
 use std::io;
 use std::net::SocketAddr;
 
+use grapevine_dns::observation::ProbeFailure;
+use grapevine_dns::zone::{Probe, ProbeProtocol};
+use grapevine_io::host::connect;
+use grapevine_io::netlink::source_towards;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::time::{Instant, timeout_at};
 use tokio_rustls::TlsConnector;
 
 use super::certificate::{handshake_failure, tls_config};
-use crate::checks::ProbeTarget;
-use crate::host::connect;
-use crate::netlink::source_towards;
-use crate::observation::ProbeFailure;
-use crate::zone::{Probe, ProbeProtocol};
+use crate::checks::logic::ProbeTarget;
 
 /// The most bytes in the header of a response.
 const MAX_HEADER: u64 = 64 << 10;
@@ -119,8 +119,9 @@ fn status_in(line: &[u8]) -> Option<u16> {
 
 #[cfg(test)]
 mod tests {
+    use grapevine_dns::zone::CheckRecord;
+
     use super::*;
-    use crate::zone::CheckRecord;
 
     #[tokio::test]
     async fn the_final_status_counts_even_if_it_precedes_the_request() {

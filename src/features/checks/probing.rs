@@ -1,22 +1,22 @@
-//! Drives this node's [`CheckMonitor`](crate::checks::CheckMonitor): runs its probes, asks members for votes, and writes verdicts.
+//! Drives this node's [`CheckMonitor`](crate::checks::logic::CheckMonitor): runs its probes, asks members for votes, and writes verdicts.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_dns::zone::Zone;
+use grapevine_io::gossip::SystemClock;
+use grapevine_io::pace::next_poll_after;
+use grapevine_io::ports::{RecentStatus, StatusScope};
+use grapevine_node::node::NodeStatus;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use super::probe::{ProbeError, probe};
 use super::state::{ChecksFeature, ProbeSockets};
-use crate::checks::{Probers, TargetId, Vote};
-use crate::cluster_state::ClusterSnapshot;
-use crate::gossip::SystemClock;
-use crate::node::NodeStatus;
-use crate::pace::next_poll_after;
-use crate::ports::{RecentStatus, StatusScope};
-use crate::zone::Zone;
+use crate::checks::logic::{Probers, TargetId, Vote};
 
 /// How often the zones and the members are read.
 const READ_EVERY: Duration = Duration::from_millis(250);

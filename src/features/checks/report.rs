@@ -3,11 +3,11 @@
 use std::fmt;
 use std::net::IpAddr;
 
+use grapevine_dns::observation::NameAddresses;
+use grapevine_dns::zone::{CheckRecord, Name, NameEntry, RecordType, Zone};
 use serde::{Deserialize, Serialize};
 
-use crate::checks::{CheckedName, NotProbed, ProbeNetworks, TargetId, Vote};
-use crate::observation::NameAddresses;
-use crate::zone::{CheckRecord, Name, NameEntry, RecordType, Zone};
+use crate::checks::logic::{CheckedName, NotProbed, ProbeNetworks, TargetId, Vote};
 
 /// The most addresses that a warning lists.
 const MAX_LISTED: usize = 8;

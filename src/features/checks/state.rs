@@ -3,16 +3,17 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_control::cluster::{Cluster, Component, Parts};
 use parking_lot::Mutex;
 
-use crate::checks::{CheckMonitor, ProbeNetworks};
-use crate::cluster::{Cluster, Component, Parts};
+use crate::checks::logic::{CheckMonitor, ProbeNetworks};
 
 /// The number of connections that probes may have open at a time.
 #[derive(Clone, Copy, Debug)]
 pub struct ProbeSockets(pub usize);
 
-pub(crate) struct ChecksFeature {
+/// Health checks.
+pub struct ChecksFeature {
     pub(super) cluster: Cluster,
     pub(super) monitor: Mutex<CheckMonitor>,
     /// The setting `checks.networks`.

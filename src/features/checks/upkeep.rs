@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_control::cluster::jobs::{Job, Owner};
+use grapevine_control::cluster::{Cluster, CommandFailed};
+use grapevine_dns::zone::{Name, Zone};
+use grapevine_node::node::Command;
 use parking_lot::Mutex;
 
-use crate::checks::{CheckUpkeep, Conclusions};
-use crate::cluster::jobs::{Job, Owner};
-use crate::cluster::{Cluster, CommandFailed};
-use crate::cluster_state::ClusterSnapshot;
-use crate::node::Command;
-use crate::zone::{Name, Zone};
+use crate::checks::logic::{CheckUpkeep, Conclusions};
 
 /// The pause after a run. A zone runs earlier as soon as it needs changes.
 const PAUSE: Duration = Duration::from_hours(1);

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use grapevine_control::cluster::{ANSWER_TIME, others};
+use grapevine_node::inquiry::NamedRequest;
+use grapevine_node::node::NodeStatus;
 use serde::{Deserialize, Serialize};
 
 use super::state::ChecksFeature;
-use crate::checks::{TargetId, Vote};
-use crate::cluster::{ANSWER_TIME, others};
-use crate::inquiry::NamedRequest;
-use crate::node::NodeStatus;
+use crate::checks::logic::{TargetId, Vote};
 
 /// The most targets in one request, so that it fits a small message.
 const VOTES_PER_REQUEST: usize = 2000;

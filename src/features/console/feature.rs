@@ -1,11 +1,13 @@
 //! Registers the web console.
 
+use grapevine_control::admin::ConsoleFile;
+use grapevine_control::admin::routes::{ApiRoute, get, on};
+use grapevine_control::api::Needs::{Nobody, Reader};
+use grapevine_control::console_file;
+use grapevine_control::feature::Feature;
+
 use super::state::ConsoleFeature;
 use super::{find, page};
-use crate::admin::routes::{ApiRoute, get, on};
-use crate::admin::{ConsoleFile, console_file};
-use crate::api::Needs::{Nobody, Reader};
-use crate::features::Feature;
 
 impl Feature for ConsoleFeature {
     fn routes() -> Vec<ApiRoute> {

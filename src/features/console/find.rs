@@ -8,19 +8,19 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::api::{ApiError, Caller, Needs};
+use grapevine_control::cluster::blocking;
+use grapevine_dns::master::rdata_to_text;
+use grapevine_dns::zone::{Name, RecordType, Zone};
+use grapevine_node::node::{NodeStatus, ZoneStatus};
+use grapevine_replication::HistoryEntry;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::state::{ConsoleFeature, Ctx};
-use crate::api::api_request::{ApiRequest, get};
-use crate::api::{ApiError, Caller, Needs};
-use crate::cluster::blocking;
-use crate::cluster_state::ClusterSnapshot;
-use crate::features::zones::TextSearch;
-use crate::master::rdata_to_text;
-use crate::node::{NodeStatus, ZoneStatus};
-use crate::replica::HistoryEntry;
-use crate::zone::{Name, RecordType, Zone};
+use crate::zones::TextSearch;
 
 /// The number of zones in a page.
 const USUAL_LIMIT: usize = 100;

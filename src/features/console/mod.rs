@@ -7,8 +7,6 @@ mod feature;
 pub(crate) mod find;
 pub(crate) mod page;
 mod state;
-#[cfg(test)]
-mod tests;
 
 pub use find::{FoundReport, ZonesPage};
-pub(crate) use state::ConsoleFeature;
+pub use state::ConsoleFeature;

@@ -9,9 +9,9 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use flate2::Compression;
 use flate2::bufread::GzEncoder;
+use grapevine_control::api::{ApiError, Caller};
 
 use super::state::Ctx;
-use crate::api::{ApiError, Caller};
 
 /// The Content Security Policy: only the console's own scripts and styles, and no framing.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; form-action 'none'; \

@@ -3,19 +3,20 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_control::admin::Assets;
+use grapevine_control::cluster::{Cluster, Component, Parts};
+use grapevine_node::node::NodeStatus;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use crate::admin::Assets;
-use crate::cluster::{Cluster, Component, Parts};
-use crate::features::devices::DevicesFeature;
-use crate::features::dnssec::DnssecFeature;
-use crate::features::history::HistoryFeature;
-use crate::features::status::StatusFeature;
-use crate::features::users::UsersFeature;
-use crate::node::NodeStatus;
+use crate::devices::DevicesFeature;
+use crate::dnssec::DnssecFeature;
+use crate::history::HistoryFeature;
+use crate::status::StatusFeature;
+use crate::users::UsersFeature;
 
-pub(crate) struct ConsoleFeature {
+/// The web console.
+pub struct ConsoleFeature {
     pub(super) cluster: Cluster,
     pub(super) assets: Arc<Assets>,
     pub(super) devices: Arc<DevicesFeature>,

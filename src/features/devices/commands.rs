@@ -2,13 +2,14 @@
 
 use std::net::IpAddr;
 
-use super::handlers::{DEVICES, DeviceReport, FORGET_DEVICE, NAME_DEVICE, NameDevice};
-use crate::cli::{
+use grapevine_control::cli::{
     CommandFailure, ControlArgs, Exit, OutputArgs, ShowArgs, TextTable, ago, change_policy, print, print_json,
     print_policy_change, wrap,
 };
-use crate::host::wall_ms;
-use crate::text::and_more;
+use grapevine_dns::text::and_more;
+use grapevine_io::host::wall_ms;
+
+use super::handlers::{DEVICES, DeviceReport, FORGET_DEVICE, NAME_DEVICE, NameDevice};
 
 /// The most addresses that a line of the table shows. Phones have many.
 const MAX_SHOWN: usize = 3;

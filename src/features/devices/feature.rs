@@ -3,23 +3,24 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::blocking::device_rules;
+use grapevine_configuration::policy::{GroupMember, policy_zone};
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::{PolicyEditor, QueryReader};
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{ClusterFacts, Notice, Parts, Problem, Responders, Status, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::feature::Feature;
+use grapevine_control::transaction::{ChangeOptions, Effect, FollowUp};
+use grapevine_io::ports::publish;
+use grapevine_node::inquiry::{ListDevices, ShareDevices};
+
 use super::holders::HolderJob;
 use super::leases::follow_leases;
 use super::neighbour_table::follow_neighbours;
 use super::sharing::{ListEnds, ShareEnds};
 use super::state::DevicesFeature;
 use super::{commands, handlers};
-use crate::admin::routes::{ApiRoute, on};
-use crate::api::Needs::{PolicyEditor, QueryReader};
-use crate::blocking::device_rules;
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notice, Parts, Problem, Responders, Status, Tasks};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::inquiry::{ListDevices, ShareDevices};
-use crate::policy::{GroupMember, policy_zone};
-use crate::ports::publish;
-use crate::transaction::{ChangeOptions, Effect, FollowUp};
 
 impl Feature for DevicesFeature {
     fn routes() -> Vec<ApiRoute> {

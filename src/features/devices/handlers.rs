@@ -8,26 +8,26 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
 use futures_util::future::join_all;
+use grapevine_answering::answer::FindsDevices;
+use grapevine_answering::querylog::{AskingClient, WantedClients};
+use grapevine_configuration::blocking::{BlockingChange, ClientGroup};
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::devices::{ClientDevice, NamedDevice, Sighting};
+use grapevine_configuration::local::Lease;
+use grapevine_configuration::policy::GroupMember;
+use grapevine_control::api::api_request::{ApiRequest, get, post_body};
+use grapevine_control::api::{ApiError, Caller, Needs, read};
+use grapevine_control::cluster::Answers;
+use grapevine_control::transaction::{Edited, EditedResponse, Requester, WarningCode, respond};
+use grapevine_dns::net::{HardwareAddress, reverse_zones};
+use grapevine_dns::zone::{Name, RecordType};
+use grapevine_io::netlink::gateways;
+use grapevine_io::ports::DeviceLookup;
+use grapevine_node::inquiry::ListDevices;
 use serde::{Deserialize, Serialize};
 
 use super::known_devices::KnownDevices;
 use super::state::{Ctx, DevicesFeature};
-use crate::answer::FindsDevices;
-use crate::api::api_request::{ApiRequest, get, post_body};
-use crate::api::{ApiError, Caller, Needs, read};
-use crate::blocking::{BlockingChange, ClientGroup};
-use crate::cluster::Answers;
-use crate::cluster_state::ClusterSnapshot;
-use crate::devices::{ClientDevice, NamedDevice, Sighting};
-use crate::inquiry::ListDevices;
-use crate::local::Lease;
-use crate::net::{HardwareAddress, reverse_zones};
-use crate::netlink::gateways;
-use crate::policy::GroupMember;
-use crate::ports::DeviceLookup;
-use crate::querylog::{AskingClient, WantedClients};
-use crate::transaction::{Edited, EditedResponse, Requester, WarningCode, respond};
-use crate::zone::{Name, RecordType};
 
 /// The devices, and the problems that limit their discovery.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -67,8 +67,8 @@ pub struct NameDevice {
     pub name: String,
 }
 
-pub(crate) const DEVICES: ApiRequest<(), DevicesReport> =
-    get("/v1/devices", "The client devices, merged from all nodes");
+/// Lists the devices.
+pub const DEVICES: ApiRequest<(), DevicesReport> = get("/v1/devices", "The client devices, merged from all nodes");
 
 pub(crate) async fn devices(State(shared): Ctx) -> Result<Json<DevicesReport>, ApiError> {
     let own = (shared.known.all(), shared.known.problems());
@@ -301,7 +301,7 @@ impl DevicesFeature {
 
     /// A note if the network's router forwards the queries of all devices behind it, so that they look like one.
     async fn hiding_router(&self) -> Option<String> {
-        let gateways = crate::cluster::blocking(gateways).await.ok()?.ok()?;
+        let gateways = grapevine_control::cluster::blocking(gateways).await.ok()?.ok()?;
         let is_trusted = |gateway: &IpAddr| self.forwarders.borrow().iter().any(|network| network.contains(gateway));
         let router = gateways.into_iter().find(|gateway| self.known.has_asked(*gateway) && !is_trusted(gateway))?;
         Some(format!(
@@ -520,7 +520,7 @@ fn short(name: &str) -> &str {
 }
 
 fn group_name(zones: &ClusterSnapshot, client: IpAddr, device: Option<&ClientDevice>) -> Option<String> {
-    crate::policy::group_of(&zones.state().clients().of(client, device).own.first()?.name)
+    grapevine_configuration::policy::group_of(&zones.state().clients().of(client, device).own.first()?.name)
 }
 
 #[cfg(test)]

@@ -6,19 +6,19 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::blocking::device_rules;
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::policy::{GroupMember, policy_zone};
+use grapevine_control::cluster::CommandFailed;
+use grapevine_control::cluster::jobs::{Job, Owner};
+use grapevine_dns::net::HardwareAddress;
+use grapevine_dns::zone::catalog_name;
+use grapevine_io::pace::pause_after;
+use grapevine_node::node::Command;
+use grapevine_replication::{NoteKind, catalog_notes};
 use tokio::time::Instant;
 
 use super::state::DevicesFeature;
-use crate::blocking::device_rules;
-use crate::cluster::CommandFailed;
-use crate::cluster::jobs::{Job, Owner};
-use crate::cluster_state::ClusterSnapshot;
-use crate::net::HardwareAddress;
-use crate::node::Command;
-use crate::pace::pause_after;
-use crate::policy::{GroupMember, policy_zone};
-use crate::replica::{NoteKind, catalog_notes};
-use crate::zone::catalog_name;
 
 /// The shortest pause between two runs.
 const PAUSE: Duration = Duration::from_secs(1);

@@ -5,10 +5,9 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
+use grapevine_io::serve::ClientAnswers;
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
-
-use crate::serve::ClientAnswers;
 
 /// How long the result of a lookup is used without another one.
 const FRESH: Duration = Duration::from_mins(1);

@@ -7,6 +7,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use grapevine_answering::answer::{FindsDevices, NotYetKnown};
+use grapevine_configuration::devices::{AddressEnd, ClientDevice, DeviceTable, Sighting, ValidLease};
+use grapevine_dns::net::HardwareAddress;
+use grapevine_io::host::unix_time;
+use grapevine_io::netlink::ask_for;
+use grapevine_io::ports::DeviceLookup;
 use hashbrown::{DefaultHashBuilder, HashMap};
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::{Notify, mpsc, watch};
@@ -14,12 +20,6 @@ use tokio::time::timeout;
 
 use super::host_names::HostNames;
 use super::neighbour_lookup::NeighbourLookup;
-use crate::answer::{FindsDevices, NotYetKnown};
-use crate::devices::{AddressEnd, ClientDevice, DeviceTable, Sighting, ValidLease};
-use crate::host::unix_time;
-use crate::net::HardwareAddress;
-use crate::netlink::ask_for;
-use crate::ports::DeviceLookup;
 
 /// The number of shards. A writer to one does not block readers of the others.
 const PARTS: usize = 64;
@@ -420,8 +420,9 @@ impl DeviceLookup for KnownDevices {
 
 #[cfg(test)]
 mod tests {
+    use grapevine_io::ports::DevicesAtRest;
+
     use super::*;
-    use crate::ports::DevicesAtRest;
 
     fn seen(address: &str, last: u8) -> Sighting {
         let hardware = Some(HardwareAddress([0, 0, 0x5e, 0, 0x53, last]));

@@ -4,8 +4,8 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
 
-use crate::devices::{Sighting, ValidLease};
-use crate::net::HardwareAddress;
+use grapevine_configuration::devices::{Sighting, ValidLease};
+use grapevine_dns::net::HardwareAddress;
 
 /// The first column in Kea's files.
 pub(super) const KEA: &str = "address,";

@@ -9,18 +9,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use grapevine_configuration::devices::{Sighting, USUAL_LEASE_FILES, ValidLease};
+use grapevine_dns::net::HardwareAddress;
+use grapevine_dns::text::{shell_word, text_of};
+use grapevine_io::host::spawn_blocking;
+use grapevine_io::named_file::read_soon;
+use grapevine_io::{account, private_file};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::known_devices::{KnownDevices, now_s};
 use super::lease_file::{ClientIds, KEA, leases};
-use crate::account;
-use crate::devices::{Sighting, USUAL_LEASE_FILES, ValidLease};
-use crate::host::spawn_blocking;
-use crate::named_file::read_soon;
-use crate::net::HardwareAddress;
-use crate::private_file;
-use crate::text::{shell_word, text_of};
 
 /// How often the files are polled.
 const LOOK_EVERY: Duration = Duration::from_secs(1);

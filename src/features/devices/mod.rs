@@ -1,4 +1,4 @@
-//! Identifies the device of each client. [`crate::devices`] has the rules.
+//! Identifies the device of each client. [`grapevine_configuration::devices`] has the rules.
 //!
 //! ```text
 //! neighbour table ─┐
@@ -20,7 +20,8 @@ mod neighbour_table;
 pub(crate) mod sharing;
 mod state;
 
-pub(crate) use handlers::{DEVICES, DeviceNames, DeviceReport};
+pub(crate) use handlers::DeviceNames;
+pub use handlers::{DEVICES, DeviceReport};
 pub use handlers::{DevicesReport, NameDevice};
 pub use known_devices::KnownDevices;
-pub(crate) use state::DevicesFeature;
+pub use state::DevicesFeature;

@@ -5,12 +5,11 @@ use std::collections::HashSet;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use grapevine_answering::answer::NotYetKnown;
+use grapevine_dns::net::HardwareAddress;
+use grapevine_io::host::simulation;
+use grapevine_io::netlink::{Link, Netlink, links, neighbour_at};
 use tokio::time::Instant;
-
-use crate::answer::NotYetKnown;
-use crate::host::simulation;
-use crate::net::HardwareAddress;
-use crate::netlink::{Link, Netlink, links, neighbour_at};
 
 /// How long the list of interfaces is cached.
 const LINKS_AGE: Duration = Duration::from_secs(10);

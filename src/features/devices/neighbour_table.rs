@@ -5,12 +5,12 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::devices::Sighting;
+use grapevine_io::host::simulation;
+use grapevine_io::netlink::{Neighbour, NeighbourChange, NeighbourEvents, neighbours};
 use tokio::time::sleep;
 
 use super::known_devices::{KnownDevices, now_s};
-use crate::devices::Sighting;
-use crate::host::simulation;
-use crate::netlink::{Neighbour, NeighbourChange, NeighbourEvents, neighbours};
 
 /// The pause before the table is read again after an error.
 const AGAIN: Duration = Duration::from_secs(1);

@@ -6,6 +6,15 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::devices::{AddressEnd, Sighting};
+use grapevine_configuration::local::Lease;
+use grapevine_control::cluster::{MemberClient, others};
+use grapevine_io::host::random;
+use grapevine_io::pace::polls;
+use grapevine_io::ports::{RecentStatus, StatusScope};
+use grapevine_node::inquiry::{ListDevices, NamedRequest, ShareDevices};
+use grapevine_node::node::REQUEST_TIMEOUT;
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -13,15 +22,6 @@ use tokio::time::{Instant, MissedTickBehavior, sleep, sleep_until, timeout};
 
 use super::known_devices::{DeviceNews, KnownDevices};
 use super::state::DevicesFeature;
-use crate::cluster::{MemberClient, others};
-use crate::cluster_state::ClusterSnapshot;
-use crate::devices::{AddressEnd, Sighting};
-use crate::host::random;
-use crate::inquiry::{ListDevices, NamedRequest, ShareDevices};
-use crate::local::Lease;
-use crate::node::REQUEST_TIMEOUT;
-use crate::pace::polls;
-use crate::ports::{RecentStatus, StatusScope};
 
 /// The maximum number of devices per message.
 const MAX_TOLD: usize = 1000;
@@ -54,7 +54,7 @@ impl NamedRequest for ListEnds {
 
 impl DevicesFeature {
     /// Learns the devices from the stored leases and from one member. After a restart, it waits a moment for the first member.
-    pub(crate) async fn catch_up(&self) {
+    pub async fn catch_up(&self) {
         let (mut status, deadline) = (self.cluster.status_handle.members().await, Instant::now() + ASK_AGAIN);
         self.recall_holders();
         self.known.learn(&leases_of_others(&self.cluster.zones.load(), &status.name));

@@ -4,17 +4,18 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_configuration::policy::GroupMember;
+use grapevine_control::cluster::{Cluster, Component, Parts};
+use grapevine_control::transaction::Transactions;
+use grapevine_io::serve::ClientAnswers;
 use ipnet::IpNet;
 use tokio::sync::{Mutex, watch};
 
 use super::holders::NamedAddresses;
 use super::known_devices::KnownDevices;
-use crate::cluster::{Cluster, Component, Parts};
-use crate::policy::GroupMember;
-use crate::serve::ClientAnswers;
-use crate::transaction::Transactions;
 
-pub(crate) struct DevicesFeature {
+/// Devices and their names.
+pub struct DevicesFeature {
     pub(super) cluster: Cluster,
     pub(super) transactions: Arc<Transactions>,
     pub(super) answers: ClientAnswers,

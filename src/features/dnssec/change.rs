@@ -5,17 +5,17 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use futures_util::future::join_all;
+use grapevine_configuration::cluster_state::EntryChange;
+use grapevine_configuration::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
+use grapevine_configuration::tables::{Kind, RowChange};
+use grapevine_control::api::{ApiError, Caller};
+use grapevine_dns::zone::{Change, Name, catalog_name, served_serial};
+use grapevine_node::node::{Command, CommandError, Part, Transaction, Wait, WaitFor};
+use grapevine_replication::{EditSource, EditTerms, signing_plans};
 use tokio::time::sleep;
 
 use super::handlers::{refused, unusable};
 use super::state::DnssecFeature;
-use crate::api::{ApiError, Caller};
-use crate::cluster_state::EntryChange;
-use crate::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
-use crate::node::{Command, CommandError, Part, Transaction, Wait, WaitFor};
-use crate::replica::{EditSource, EditTerms, signing_plans};
-use crate::tables::{Kind, RowChange};
-use crate::zone::{Change, Name, catalog_name, served_serial};
 
 /// How long live members may take to receive a new plan.
 pub(super) const SPREAD_TIME: Duration = Duration::from_secs(5);

@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 
 use anyhow::{anyhow, ensure};
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ZoneArg, print, wrap};
+use grapevine_dns::text::span;
+use grapevine_io::host::wall_ms;
 
 use super::handlers::{ROLL_KEY, RollKey, SIGN, SIGNED_ZONES, SignZone, UNSIGN, UnsignZone};
 use super::key_files::read_keys;
 use super::report::SignedZone;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ZoneArg, print, wrap};
-use crate::host::wall_ms;
-use crate::text::span;
 
 /// The shortest time between changes of a key, in days. A change takes some days.
 const MIN_DAYS: u16 = 14;
@@ -186,7 +186,7 @@ mod tests {
             roll_days: Some(90),
             next: "Give it these:".to_owned(),
             next_s: None,
-            step: crate::features::dnssec::step::SigningStep::AddDs,
+            step: crate::dnssec::step::SigningStep::AddDs,
             is_zsk_rollover: false,
             waits_for: Vec::new(),
             notes: vec!["K1 is left out".to_owned()],

@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::join_all;
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::{Admin, Reader};
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{ClusterFacts, Notice, Parts, Status, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::feature::Feature;
+use grapevine_control::transaction::{Diagnostic, Effect, FollowUp, WarningCode};
+use grapevine_dns::zone::Zone;
 
 use super::renewal::RenewalJob;
 use super::state::DnssecFeature;
 use super::{commands, handlers, nesting, signed_zones};
-use crate::admin::routes::{ApiRoute, on};
-use crate::api::Needs::{Admin, Reader};
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notice, Parts, Status, Tasks};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::transaction::{Diagnostic, Effect, FollowUp, WarningCode};
-use crate::zone::Zone;
 
 impl Feature for DnssecFeature {
     fn routes() -> Vec<ApiRoute> {

@@ -7,22 +7,22 @@ use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use futures_util::{StreamExt, stream};
+use grapevine_configuration::dnssec::{
+    Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, public_key, wanted_keys,
+};
+use grapevine_control::api::api_request::{ApiRequest, get, post_body};
+use grapevine_control::api::{ApiError, Caller, read};
+use grapevine_control::transaction::refuse_packed;
+use grapevine_dns::text::capitalised;
+use grapevine_dns::zone::Name;
+use grapevine_io::host::{random, wall_ms};
+use grapevine_replication::{EditSource, TAKEN_OVER};
 use serde::{Deserialize, Serialize};
 
 use super::nesting::denied_zones;
 use super::report::SignedZone;
 use super::state::{DnssecFeature, now_s};
 use super::warnings::losses_by_signing;
-use crate::api::api_request::{ApiRequest, get, post_body};
-use crate::api::{ApiError, Caller, read};
-use crate::dnssec::{
-    Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, public_key, wanted_keys,
-};
-use crate::host::{random, wall_ms};
-use crate::replica::{EditSource, TAKEN_OVER};
-use crate::text::capitalised;
-use crate::transaction::refuse_packed;
-use crate::zone::Name;
 
 /// The number of zones reported concurrently. Each report queries the parent's servers.
 const REPORTS_AT_ONCE: usize = 32;
@@ -93,7 +93,8 @@ pub(crate) async fn list(
     Json(stream::iter(plans).map(|plan| dnssec.report(plan)).buffered(REPORTS_AT_ONCE).collect().await)
 }
 
-pub(crate) const SIGN: ApiRequest<Option<SignZone>, SignedZone> =
+/// Signs a zone.
+pub const SIGN: ApiRequest<Option<SignZone>, SignedZone> =
     post_body("/v1/zones/{origin}/sign", "Sign the zone on all nodes").longer_by(15);
 
 pub(crate) async fn sign(

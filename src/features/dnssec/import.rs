@@ -1,12 +1,13 @@
 //! Imports the keys of a zone that another server signs.
 
-use super::handlers::{SignZone, unusable};
-use super::state::{DnssecFeature, now_s};
-use crate::api::ApiError;
-use crate::dnssec::{
+use grapevine_configuration::dnssec::{
     KeyFileError, KeyStage, KeyUse, LeavingReason, PlannedKey, ZoneKey, is_revoked, public_key, read_key,
 };
-use crate::zone::{Name, RecordType, Zone, key_tag};
+use grapevine_control::api::ApiError;
+use grapevine_dns::zone::{Name, RecordType, Zone, key_tag};
+
+use super::handlers::{SignZone, unusable};
+use super::state::{DnssecFeature, now_s};
 
 /// The keys imported from files.
 #[derive(PartialEq, Eq, Debug)]
@@ -74,7 +75,7 @@ impl DnssecFeature {
 }
 
 /// The keys of a request that sign a zone which is not in the cluster yet. If the zone is signed, it has exactly those.
-pub(crate) fn keys_in_use(zone: &Zone, request: SignZone) -> Result<SignZone, String> {
+pub fn keys_in_use(zone: &Zone, request: SignZone) -> Result<SignZone, String> {
     let given = for_zone(zone.origin(), Some(zone), &request)?;
     let is_used = |text: &String| public_key(text).is_none_or(|key| given.keys.iter().any(|it| it.key.dnskey() == key));
     let (keys, key_names) = request.keys.into_iter().zip(request.key_names).filter(|(text, _)| is_used(text)).unzip();
@@ -197,9 +198,9 @@ fn label(request: &SignZone, index: usize) -> String {
 #[cfg(test)]
 mod tests {
     use data_encoding::BASE64;
+    use grapevine_configuration::dnssec::Algorithm;
 
     use super::*;
-    use crate::dnssec::Algorithm;
 
     /// 2026-12-21.
     const NOW_S: u32 = 1_797_811_200;

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use grapevine_control::cli::{CommandFailure, Exit};
+use grapevine_dns::text::text_of;
+use grapevine_dns::zone::Name;
+use grapevine_io::named_file;
+
 use super::handlers::SignZone;
-use crate::cli::{CommandFailure, Exit};
-use crate::named_file;
-use crate::text::text_of;
-use crate::zone::Name;
 
 /// The files that BIND keeps beside a private key: the public record, and the key state.
 const BESIDE: [&str; 2] = ["key", "state"];
@@ -16,10 +17,7 @@ const BESIDE: [&str; 2] = ["key", "state"];
 const MAX_KEY_FILE: u64 = 64 << 10;
 
 /// A request with the keys in these files, and with those of the zone in these directories.
-pub(crate) fn read_keys<'p>(
-    zone: &Name,
-    paths: impl IntoIterator<Item = &'p PathBuf>,
-) -> Result<SignZone, CommandFailure> {
+pub fn read_keys<'p>(zone: &Name, paths: impl IntoIterator<Item = &'p PathBuf>) -> Result<SignZone, CommandFailure> {
     let mut private = Vec::new();
     for path in paths {
         let found = if path.is_dir() { in_directory(zone, path)? } else { vec![private_of(path)?] };
@@ -64,7 +62,7 @@ fn in_directory(zone: &Name, directory: &Path) -> Result<Vec<PathBuf>, CommandFa
 }
 
 /// BIND's private keys in a directory, by zone. There are none if it cannot be read.
-pub(crate) fn keys_by_zone(directory: &Path) -> BTreeMap<Name, Vec<PathBuf>> {
+pub fn keys_by_zone(directory: &Path) -> BTreeMap<Name, Vec<PathBuf>> {
     by_zone(&files_in(directory).unwrap_or_default())
 }
 

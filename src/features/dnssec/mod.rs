@@ -1,11 +1,11 @@
 //! DNSSEC signing: sign, key rollover, unsign, signature renewal, and monitoring of the parent's DS records.
 //!
-//! A signing plan is a row of the cluster's configuration, encrypted with the cluster key. [`crate::dnssec`] decides each step.
+//! A signing plan is a row of the cluster's configuration, encrypted with the cluster key. [`grapevine_configuration::dnssec`] decides each step.
 
 mod change;
 pub(crate) mod commands;
 mod feature;
-pub(crate) mod handlers;
+pub mod handlers;
 mod import;
 mod key_files;
 mod nesting;
@@ -13,7 +13,7 @@ mod parent;
 mod renewal;
 mod repair;
 mod report;
-pub(crate) mod signed_zones;
+pub mod signed_zones;
 mod state;
 mod step;
 mod undo;
@@ -21,8 +21,8 @@ mod views;
 mod warnings;
 
 pub use handlers::{RollKey, SignZone, UnsignZone};
-pub(crate) use import::keys_in_use;
-pub(crate) use key_files::{keys_by_zone, read_keys};
+pub use import::keys_in_use;
+pub use key_files::{keys_by_zone, read_keys};
 pub use report::SignedZone;
 pub(crate) use report::ds_text;
-pub(crate) use state::DnssecFeature;
+pub use state::DnssecFeature;

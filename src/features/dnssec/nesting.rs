@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::cluster::{Notice, Problem};
-use crate::cluster_state::ClusterSnapshot;
-use crate::master::RecordWarning;
-use crate::transaction::{Diagnostic, WarningCode, ZoneEffect};
-use crate::zone::{Change, Name, Record, RecordType, Zone};
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_control::cluster::{Notice, Problem};
+use grapevine_control::transaction::{Diagnostic, WarningCode, ZoneEffect};
+use grapevine_dns::master::RecordWarning;
+use grapevine_dns::zone::{Change, Name, Record, RecordType, Zone};
 
 /// The most zones that one list of warnings names.
 const MAX_WARNINGS: usize = 10;

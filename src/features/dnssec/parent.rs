@@ -4,12 +4,13 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::dnssec::{Departure, ParentAnswer, ParentNote, ParentRecords};
+use grapevine_dns::text::span;
+use grapevine_dns::zone::{Name, RecordType, Zone, is_wire_occluded};
+use grapevine_node::node::Command;
+use grapevine_replication::{NoteKind, catalog_notes};
+
 use super::state::{DnssecFeature, now_s};
-use crate::dnssec::{Departure, ParentAnswer, ParentNote, ParentRecords};
-use crate::node::Command;
-use crate::replica::{NoteKind, catalog_notes};
-use crate::text::span;
-use crate::zone::{Name, RecordType, Zone, is_wire_occluded};
 
 impl DnssecFeature {
     /// The last known DS records of all zones that are or were signed.

@@ -5,23 +5,23 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
+use grapevine_configuration::cluster_state::{ClusterSnapshot, ZoneKind};
+use grapevine_configuration::dnssec::{
+    ChangeTimer, KeyUse, Memory, ParentNote, ParentRecords, SigningPlan, Situation, next_plan, next_step,
+};
+use grapevine_control::api::ApiError;
+use grapevine_control::cluster::jobs::Job;
+use grapevine_control::transaction::{Diagnostic, WarningCode};
+use grapevine_dns::clock::Now;
+use grapevine_dns::rendezvous::choose_member;
+use grapevine_dns::zone::{Name, catalog_name, serial_gt};
+use grapevine_io::host::random;
+use grapevine_node::node::NodeStatus;
+use grapevine_replication::EditSource;
 use tokio::time::{Instant, sleep};
 
 use super::handlers::refused;
 use super::state::{DnssecFeature, now_s};
-use crate::api::ApiError;
-use crate::clock::Now;
-use crate::cluster::jobs::Job;
-use crate::cluster_state::{ClusterSnapshot, ZoneKind};
-use crate::dnssec::{
-    ChangeTimer, KeyUse, Memory, ParentNote, ParentRecords, SigningPlan, Situation, next_plan, next_step,
-};
-use crate::host::random;
-use crate::node::NodeStatus;
-use crate::rendezvous::choose_member;
-use crate::replica::EditSource;
-use crate::transaction::{Diagnostic, WarningCode};
-use crate::zone::{Name, catalog_name, serial_gt};
 
 /// How often the plans are checked. A changed plan or a due step triggers an earlier check.
 const LOOK_EVERY: Duration = Duration::from_mins(1);

@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use grapevine_configuration::dnssec::{SigningKeys, SigningPlan};
+use grapevine_configuration::tables::RowChange;
+use grapevine_control::api::{ApiError, Caller};
+use grapevine_dns::zone::{Name, RecordType, Zone, catalog_name, serial_gt, served_serial};
+use grapevine_replication::{EditSource, TAKEN_OVER, deleted_zones, signing_plans};
+
 use super::change::SPREAD_TIME;
 use super::state::{DnssecFeature, now_s};
-use crate::api::{ApiError, Caller};
-use crate::dnssec::{SigningKeys, SigningPlan};
-use crate::replica::{EditSource, TAKEN_OVER, deleted_zones, signing_plans};
-use crate::tables::RowChange;
-use crate::zone::{Name, RecordType, Zone, catalog_name, serial_gt, served_serial};
 
 impl DnssecFeature {
     /// Completes the takeovers that a crash has interrupted. Otherwise nothing would renew the signatures of a pre-signed zone, and an

@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 
 use data_encoding::HEXUPPER;
+use grapevine_configuration::dnssec::{ChangeTimer, KeyUse, ParentRecords, SigningPlan, Situation, next_step};
+use grapevine_control::cluster::{Notice, Problem};
+use grapevine_dns::zone::{Name, key_tag};
+use grapevine_io::host::wall_ms;
 use serde::{Deserialize, Serialize};
 
 use super::parent::ds_in;
 use super::signed_zones;
 use super::state::{DnssecFeature, now_s};
 use super::step::SigningStep;
-use crate::cluster::{Notice, Problem};
-use crate::dnssec::{ChangeTimer, KeyUse, ParentRecords, SigningPlan, Situation, next_step};
-use crate::host::wall_ms;
-use crate::zone::{Name, key_tag};
 
 /// If signatures expire in less time than this, their renewal has failed for a day.
 const EARLY_S: u64 = 6 * 86_400;

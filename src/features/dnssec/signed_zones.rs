@@ -4,20 +4,19 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::dnssec::{Signer, SigningKeys};
+use grapevine_configuration::tables::Trouble;
+use grapevine_configuration::view::ViewZones;
+use grapevine_dns::observation::DerivedZones;
+use grapevine_dns::zone::Name;
+use grapevine_io::host::spawn_blocking;
+use grapevine_io::pace::next_poll;
+use grapevine_io::ports::Published;
+use grapevine_replication::{is_deleted, signing_plans};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
-
-use crate::cluster_state::ClusterSnapshot;
-use crate::dnssec::{Signer, SigningKeys};
-use crate::host::spawn_blocking;
-use crate::observation::DerivedZones;
-use crate::pace::next_poll;
-use crate::ports::Published;
-use crate::replica::{is_deleted, signing_plans};
-use crate::tables::Trouble;
-use crate::view::ViewZones;
-use crate::zone::Name;
 
 /// How often to check for signatures to generate, and the pause between batches, which limits this to a quarter of a
 /// core.
@@ -42,7 +41,7 @@ pub(super) fn closed(zones: &ClusterSnapshot, signing: &Signer) -> Vec<Name> {
 
 /// The zones as served to clients. They follow `zones` from now on. Queries fail for zones that would lack their signatures, such
 /// as those that `were_signed` before the node lost its store.
-pub(crate) fn served(zones: &Published, signing: Arc<Signer>, were_signed: Vec<Name>) -> Arc<Published> {
+pub fn served(zones: &Published, signing: Arc<Signer>, were_signed: Vec<Name>) -> Arc<Published> {
     let served = Arc::new(Published::default());
     let (signed_zones, state) =
         (Arc::clone(&served), Mutex::new((None, DerivedZones::default(), ViewZones::default())));

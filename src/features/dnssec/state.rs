@@ -3,18 +3,19 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use grapevine_configuration::dnssec::{ChangeTimer, Signer};
+use grapevine_configuration::encryption::KeySealer;
+use grapevine_control::cluster::{Cluster, Component, Parts, ServedZones};
+use grapevine_dns::zone::Name;
+use grapevine_io::gossip::SystemClock;
+use grapevine_io::host::wall_ms;
+use grapevine_io::resolver::ResolverSlot;
 use parking_lot::Mutex;
 
-use crate::cluster::{Cluster, Component, Parts, ServedZones};
-use crate::dnssec::{ChangeTimer, Signer};
-use crate::encryption::KeySealer;
-use crate::features::secondary::SecondaryFeature;
-use crate::gossip::SystemClock;
-use crate::host::wall_ms;
-use crate::resolver::ResolverSlot;
-use crate::zone::Name;
+use crate::secondary::SecondaryFeature;
 
-pub(crate) struct DnssecFeature {
+/// DNSSEC signing and key rollovers.
+pub struct DnssecFeature {
     pub(super) cluster: Cluster,
     pub(super) served: ServedZones,
     pub(super) secondary: Arc<SecondaryFeature>,

@@ -1,10 +1,10 @@
 //! The next step of a signed zone, and any action that the operator must take.
 
+use grapevine_configuration::dnssec::{KeyUse, ParentRecords, SigningPlan};
+use grapevine_dns::text::span;
 use serde::{Deserialize, Serialize};
 
 use super::parent::date;
-use crate::dnssec::{KeyUse, ParentRecords, SigningPlan};
-use crate::text::span;
 
 /// The next step of a signed zone.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -145,10 +145,11 @@ impl SigningStep {
 
 #[cfg(test)]
 mod tests {
+    use grapevine_configuration::dnssec::{Algorithm, Denial, PlannedKey, ZoneKey};
+    use grapevine_dns::zone::Name;
+
     use super::*;
-    use crate::dnssec::{Algorithm, Denial, PlannedKey, ZoneKey};
-    use crate::features::dnssec::report::ds_text;
-    use crate::zone::Name;
+    use crate::dnssec::report::ds_text;
 
     #[test]
     fn the_advice_follows_from_the_keys_and_the_parent() {

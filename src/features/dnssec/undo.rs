@@ -1,11 +1,12 @@
 //! Undoes a DNSSEC command, if neither the parent's DS record nor caches forbid that.
 
+use grapevine_configuration::dnssec::{SigningPlan, end};
+use grapevine_control::api::{ApiError, Caller, not_undone};
+use grapevine_dns::zone::{Name, RecordType, ZoneDelta};
+use grapevine_replication::HistoryEntry;
+
 use super::change::KEPT;
 use super::state::{DnssecFeature, now_s};
-use crate::api::{ApiError, Caller, not_undone};
-use crate::dnssec::{SigningPlan, end};
-use crate::replica::HistoryEntry;
-use crate::zone::{Name, RecordType, ZoneDelta};
 
 impl DnssecFeature {
     /// Undoes the command that led to this serial of a zone at this time.

@@ -1,10 +1,11 @@
 //! The DNSSEC keys of a zone that exists only in a view. They belong to its overlay.
 
+use grapevine_configuration::view::overlay_obstacle;
+use grapevine_control::api::{ApiError, Remedy, parse_origin};
+use grapevine_dns::zone::Name;
+
 use super::handlers::{refused, unusable};
 use super::state::DnssecFeature;
-use crate::api::{ApiError, Remedy, parse_origin};
-use crate::view::overlay_obstacle;
-use crate::zone::Name;
 
 impl DnssecFeature {
     /// The zone that a request names. If it exists in one view only, the view can be omitted.

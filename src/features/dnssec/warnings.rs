@@ -1,12 +1,13 @@
 //! The warnings about changes that do not fit the signatures of a zone, or of its parent.
 
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::dnssec::{SigningPlan, Unserved};
+use grapevine_control::transaction::{Diagnostic, WarningCode, ZoneEffect};
+use grapevine_dns::observation::OwnName;
+use grapevine_dns::zone::{Name, Record, RecordType, Zone, is_wire_at_or_below};
+
 use super::nesting;
 use super::state::DnssecFeature;
-use crate::cluster_state::ClusterSnapshot;
-use crate::dnssec::{SigningPlan, Unserved};
-use crate::observation::OwnName;
-use crate::transaction::{Diagnostic, WarningCode, ZoneEffect};
-use crate::zone::{Name, Record, RecordType, Zone, is_wire_at_or_below};
 
 impl DnssecFeature {
     pub(super) fn of_change(&self, zones: &ClusterSnapshot, edit: &ZoneEffect<'_>) -> Vec<Diagnostic> {

@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
+use grapevine_control::cli::{CommandFailure, Exit, JsonArgs, OrExit, OutputArgs};
+use grapevine_io::gossip::{ClusterKey, Keyring};
 use serde::Serialize;
 
 use super::rotation::ROTATE_KEY;
-use crate::cli::{CommandFailure, Exit, JsonArgs, OrExit, OutputArgs};
-use crate::gossip::{ClusterKey, Keyring};
 
 /// Generates a cluster key
 ///

@@ -2,16 +2,17 @@
 
 use std::sync::Arc;
 
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::Admin;
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{Parts, Responders, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::feature::Feature;
+use grapevine_node::inquiry::ChangeClusterKey;
+
 use super::resealing::{ResealJob, SealUrlsJob};
 use super::state::EncryptionFeature;
 use super::{commands, rotation};
-use crate::admin::routes::{ApiRoute, on};
-use crate::api::Needs::Admin;
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{Parts, Responders, Tasks};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::inquiry::ChangeClusterKey;
 
 impl Feature for EncryptionFeature {
     fn routes() -> Vec<ApiRoute> {

@@ -4,23 +4,22 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::encryption::{KeyChange, KeySealer, KeyStep};
+use grapevine_control::cluster::{ClusterKeys, ClusterKeysError};
+use grapevine_control::config::Config;
+use grapevine_io::gossip::{ClusterKey, InheritedSettings, Keyring, Secrets};
+use grapevine_io::ports::{CredentialCheck, Published};
+use grapevine_io::private_file;
+use grapevine_io::serve::CookieRoots;
 use parking_lot::Mutex;
 use tokio::time::Instant;
-
-use crate::cluster::{ClusterKeys, ClusterKeysError};
-use crate::config::Config;
-use crate::encryption::{KeyChange, KeySealer, KeyStep};
-use crate::gossip::{ClusterKey, InheritedSettings, Keyring, Secrets};
-use crate::ports::{CredentialCheck, Published};
-use crate::private_file;
-use crate::serve::CookieRoots;
 
 /// How long a key rotation may take for its next step. Until then no other rotation can begin: members that took part
 /// in different ones would end with different keys.
 const EXCHANGE_TIME: Duration = Duration::from_mins(2);
 
 /// The keys, and everything that is derived from them.
-pub(crate) struct NodeKeys {
+pub struct NodeKeys {
     secrets: Arc<Secrets>,
     sealer: Arc<KeySealer>,
     /// The zones, whose stored secrets are encrypted with the keys.
@@ -40,7 +39,8 @@ struct KeyState {
 }
 
 impl NodeKeys {
-    pub(crate) fn new(
+    /// The keys of a running node.
+    pub fn new(
         config: &Config,
         secrets: Arc<Secrets>,
         sealer: Arc<KeySealer>,
@@ -55,7 +55,7 @@ impl NodeKeys {
     }
 
     /// Reads the key file again. Returns the number of keys if they have changed.
-    pub(crate) fn reload(&self, config: &Config) -> anyhow::Result<Option<usize>> {
+    pub fn reload(&self, config: &Config) -> anyhow::Result<Option<usize>> {
         let mut state = self.state.lock();
         let keyring = load_keys(config)?;
         state.file.clone_from(&config.gossip.key_file);
@@ -124,7 +124,7 @@ impl ClusterKeys for NodeKeys {
 }
 
 /// The keys in the configured file.
-pub(crate) fn load_keys(config: &Config) -> anyhow::Result<Keyring> {
+pub fn load_keys(config: &Config) -> anyhow::Result<Keyring> {
     let Some(path) = &config.gossip.key_file else { return Ok(Keyring::insecure()) };
     // A file of another user, or on a read-only mount, keeps its mode. Its group was given access on purpose.
     let _ = private_file::withdraw(path, private_file::OTHERS);

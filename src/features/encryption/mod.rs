@@ -7,7 +7,7 @@ mod resealing;
 pub(crate) mod rotation;
 mod state;
 
-pub(crate) use keys::{NodeKeys, load_keys};
+pub use keys::{NodeKeys, load_keys};
 pub(crate) use rotation::INVITE;
 pub use rotation::KeyRotation;
-pub(crate) use state::EncryptionFeature;
+pub use state::EncryptionFeature;

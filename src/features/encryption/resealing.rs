@@ -3,18 +3,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange};
+use grapevine_configuration::migration::seal_lists;
+use grapevine_configuration::policy::{POLICY_ZONE, policy_zone};
+use grapevine_configuration::tables::Trouble;
+use grapevine_control::cluster::jobs::{Job, Owner};
+use grapevine_control::cluster::{Cluster, CommandFailed};
+use grapevine_control::transaction::{UrlSealer, readable, readable_setting};
+use grapevine_dns::zone::Zone;
+use grapevine_node::node::{Command, Edit};
+use grapevine_replication::EditSource;
 use parking_lot::Mutex;
-
-use crate::cluster::jobs::{Job, Owner};
-use crate::cluster::{Cluster, CommandFailed};
-use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::migration::seal_lists;
-use crate::node::{Command, Edit};
-use crate::policy::{POLICY_ZONE, policy_zone};
-use crate::replica::EditSource;
-use crate::tables::Trouble;
-use crate::transaction::{UrlSealer, readable, readable_setting};
-use crate::zone::Zone;
 
 /// The wait before the first attempt, in which the members receive the key or the edit.
 const DELAY: Duration = Duration::from_secs(5);

@@ -8,19 +8,19 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
+use grapevine_configuration::encryption::{KeyChange, KeyStep, KeyText};
+use grapevine_configuration::tables::Trouble;
+use grapevine_control::api::api_request::{ApiRequest, post, post_body};
+use grapevine_control::api::{ApiError, Caller, read};
+use grapevine_control::cluster::{ClusterKeysError, others};
+use grapevine_io::gossip::ClusterKey;
+use grapevine_io::host::spawn_blocking;
+use grapevine_node::inquiry::ChangeClusterKey;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::state::{Ctx, EncryptionFeature};
-use crate::api::api_request::{ApiRequest, post, post_body};
-use crate::api::{ApiError, Caller, read};
-use crate::cluster::{ClusterKeysError, others};
-use crate::encryption::{KeyChange, KeyStep, KeyText};
-use crate::features::settings::{SERVICE, addresses};
-use crate::gossip::ClusterKey;
-use crate::host::spawn_blocking;
-use crate::inquiry::ChangeClusterKey;
-use crate::tables::Trouble;
+use crate::settings::{SERVICE, addresses};
 
 /// The maximum lifetime of an invitation.
 const MAX_VALID: Duration = Duration::from_hours(24);

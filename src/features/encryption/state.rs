@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_control::cluster::{Cluster, ClusterKeys, Component, Parts};
+use grapevine_control::transaction::{Transactions, UrlSealer};
 
-use crate::cluster::{Cluster, ClusterKeys, Component, Parts};
-use crate::features::service_address::ServiceAddressFeature;
-use crate::transaction::{Transactions, UrlSealer};
+use crate::service_address::ServiceAddressFeature;
 
-pub(crate) struct EncryptionFeature {
+/// The cluster keys, and their rotation.
+pub struct EncryptionFeature {
     pub(super) cluster: Cluster,
     pub(super) transactions: Arc<Transactions>,
     pub(super) keys: Arc<dyn ClusterKeys>,

@@ -6,18 +6,18 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use domain::base::Message;
+use grapevine_configuration::update::read_record;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::api::{ApiError, Caller, parse_question};
+use grapevine_control::cluster::MemberReply;
+use grapevine_dns::master::record_to_text;
+use grapevine_dns::zone::{Name, RecordType, ViewName};
+use grapevine_io::resolver::{blocked_by, explained};
+use grapevine_membership::report::OwnAnswer;
+use grapevine_node::inquiry::{ClientQuery, LocalQuery};
 use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
-use crate::api::api_request::{ApiRequest, get};
-use crate::api::{ApiError, Caller, parse_question};
-use crate::cluster::MemberReply;
-use crate::inquiry::{ClientQuery, LocalQuery};
-use crate::master::record_to_text;
-use crate::report::OwnAnswer;
-use crate::resolver::{blocked_by, explained};
-use crate::update::read_record;
-use crate::zone::{Name, RecordType, ViewName};
 
 /// How long a member may take. It may have to query upstreams.
 const ASK_TIME: std::time::Duration = std::time::Duration::from_secs(6);

@@ -3,13 +3,13 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use axum::http::StatusCode;
+use grapevine_answering::answer::clients_named;
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_control::api::{ApiError, Caller, Needs};
+use grapevine_dns::zone::{Name, RecordType};
 
 use super::ask::{AskQuery, read};
 use super::state::ExplainFeature;
-use crate::answer::clients_named;
-use crate::api::{ApiError, Caller, Needs};
-use crate::cluster_state::ClusterSnapshot;
-use crate::zone::{Name, RecordType};
 
 impl ExplainFeature {
     /// The address of the client, if the request names one. A caller without the scope `read` learns no more than it would with

@@ -1,17 +1,17 @@
 //! `grapevine ask` and `grapevine explain`: how a name is answered, on every node, and why.
 
+use grapevine_answering::resolution::CachedAnswer;
+use grapevine_control::api::ApiRequest;
+use grapevine_control::cli::{CommandFailure, Exit, OutputArgs, WIDTH, ask, wrap};
+use grapevine_dns::text::asked_name;
+use grapevine_dns::zone::{Name, RecordType, ViewName};
 use serde::de::DeserializeOwned;
 
 use super::ask::{ASK, AskReport, MemberAnswer};
 use super::steps::{EXPLAIN, ExplainReport};
-use crate::api::ApiRequest;
-use crate::cli::{CommandFailure, Exit, OutputArgs, WIDTH, ask, wrap};
-use crate::features::blocking::client_of_group;
-use crate::features::checks::render_check;
-use crate::features::history::origin_of;
-use crate::resolution::CachedAnswer;
-use crate::text::asked_name;
-use crate::zone::{Name, RecordType, ViewName};
+use crate::blocking::client_of_group;
+use crate::checks::render_check;
+use crate::history::origin_of;
 
 /// The most members whose names are shown for one answer.
 const AT_A_GLANCE: usize = 12;

@@ -1,13 +1,14 @@
 //! Registers `ask` and `explain`.
 
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::Reader;
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::Responders;
+use grapevine_control::feature::Feature;
+use grapevine_node::inquiry::{ClientQuery, LocalQuery};
+
 use super::state::ExplainFeature;
 use super::{ask, commands, steps};
-use crate::admin::routes::{ApiRoute, on};
-use crate::api::Needs::Reader;
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::Responders;
-use crate::features::Feature;
-use crate::inquiry::{ClientQuery, LocalQuery};
 
 impl Feature for ExplainFeature {
     fn routes() -> Vec<ApiRoute> {

@@ -9,6 +9,6 @@ mod state;
 pub(crate) mod steps;
 
 pub use ask::AskReport;
-pub(crate) use state::ExplainFeature;
+pub use state::ExplainFeature;
 pub use steps::ExplainReport;
 pub(crate) use steps::PresentReason;

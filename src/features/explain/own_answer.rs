@@ -3,12 +3,12 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+use grapevine_dns::zone::{Name, RecordType};
+use grapevine_io::serve::{ClientAnswers, TracedAnswer};
+use grapevine_membership::report::OwnAnswer;
 use tokio::time::{Instant, timeout};
 
 use super::state::ExplainFeature;
-use crate::report::OwnAnswer;
-use crate::serve::{ClientAnswers, TracedAnswer};
-use crate::zone::{Name, RecordType};
 
 /// How long the node's own servers may take to answer. Names outside the zones can take as long as upstreams do.
 const ANSWER_TIME: Duration = Duration::from_secs(5);

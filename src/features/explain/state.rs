@@ -3,14 +3,15 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_control::cluster::{Cluster, Component, Parts, Permissions, ServedZones};
+use grapevine_io::resolver::ResolverSlot;
+use grapevine_io::serve::ClientAnswers;
 
-use crate::cluster::{Cluster, Component, Parts, Permissions, ServedZones};
-use crate::features::checks::ChecksFeature;
-use crate::features::devices::DevicesFeature;
-use crate::resolver::ResolverSlot;
-use crate::serve::ClientAnswers;
+use crate::checks::ChecksFeature;
+use crate::devices::DevicesFeature;
 
-pub(crate) struct ExplainFeature {
+/// The explanation of an answer.
+pub struct ExplainFeature {
     pub(super) cluster: Cluster,
     pub(super) served: ServedZones,
     pub(super) answers: ClientAnswers,

@@ -5,24 +5,24 @@ use std::net::IpAddr;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
+use grapevine_answering::answer::{Match, PolicyEffect, PolicyRule, StepSource, TraceStep, ZoneMatch};
+use grapevine_answering::querylog::Modification;
+use grapevine_answering::resolution::CachedAnswer;
+use grapevine_configuration::local::LocalSource;
+use grapevine_configuration::policy::{Hours, Schedule, group_of, list_of};
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::api::{ApiError, Caller, Needs, parse_question};
+use grapevine_control::cluster::{BlamedRecord, EditIndex, edits_of};
+use grapevine_dns::observation::checked_end;
+use grapevine_dns::zone::{Name, RecordType, ViewName, ZoneSet, service_target};
+use grapevine_io::serve::ClientAnswers;
 use serde::{Deserialize, Serialize};
 
 use super::ask::{AskQuery, MemberAnswer, read};
 use super::state::{Ctx, ExplainFeature};
-use crate::answer::{Match, PolicyEffect, PolicyRule, StepSource, TraceStep, ZoneMatch};
-use crate::api::api_request::{ApiRequest, get};
-use crate::api::{ApiError, Caller, Needs, parse_question};
-use crate::cluster::{BlamedRecord, EditIndex, edits_of};
-use crate::features::alias::alias_addresses;
-use crate::features::blocking::reason;
-use crate::features::checks::CheckReport;
-use crate::local::LocalSource;
-use crate::observation::checked_end;
-use crate::policy::{Hours, Schedule, group_of, list_of};
-use crate::querylog::Modification;
-use crate::resolution::CachedAnswer;
-use crate::serve::ClientAnswers;
-use crate::zone::{Name, RecordType, ViewName, ZoneSet, service_target};
+use crate::alias::alias_addresses;
+use crate::blocking::reason;
+use crate::checks::CheckReport;
 
 /// The reason for a caller without the permission to read settings and blocking.
 const WITHHELD: &str =

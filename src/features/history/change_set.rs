@@ -6,29 +6,29 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
+use grapevine_configuration::access::AccessRule;
+use grapevine_configuration::blocking::{BlockingChange, ListDraft, ListPurpose, RuleScope};
+use grapevine_configuration::cluster_state::{ClusterChange, EntryChange};
+use grapevine_configuration::policy::{POLICY_ZONE, Schedule};
+use grapevine_configuration::settings::ClusterSetting;
+use grapevine_control::api::api_request::{ApiRequest, post_body};
+use grapevine_control::api::{ApiError, Caller, Needs, read};
+use grapevine_control::cluster::{blocking, request_of};
+use grapevine_control::transaction::{
+    CHANGES_PATH, ChangedSet, CommitOptions, Diagnostic, WarningCode, authored, parse_wait, refuse_packed,
+};
+use grapevine_dns::zone::{Name, ViewName};
+use grapevine_node::node::{Declare, Part, Transaction, WaitFor};
+use grapevine_replication::EditSource;
 use serde::{Deserialize, Serialize};
 
 use super::state::{Ctx, HistoryFeature};
-use crate::access::AccessRule;
-use crate::api::api_request::{ApiRequest, post_body};
-use crate::api::{ApiError, Caller, Needs, read};
-use crate::blocking::{BlockingChange, ListDraft, ListPurpose, RuleScope};
-use crate::cluster::{blocking, request_of};
-use crate::cluster_state::{ClusterChange, EntryChange};
-use crate::features::blocking::{FilterRequest, GroupRequest, ListRequest, NamesRequest};
-use crate::features::devices::NameDevice;
-use crate::features::local::LocalRequest;
-use crate::features::settings::ChangeSetting;
-use crate::features::views::ViewRequest;
-use crate::features::zones::{RecordVerb, RecordsRequest, parse_zone};
-use crate::node::{Declare, Part, Transaction, WaitFor};
-use crate::policy::{POLICY_ZONE, Schedule};
-use crate::replica::EditSource;
-use crate::settings::ClusterSetting;
-use crate::transaction::{
-    CHANGES_PATH, ChangedSet, CommitOptions, Diagnostic, WarningCode, authored, parse_wait, refuse_packed,
-};
-use crate::zone::{Name, ViewName};
+use crate::blocking::{FilterRequest, GroupRequest, ListRequest, NamesRequest};
+use crate::devices::NameDevice;
+use crate::local::LocalRequest;
+use crate::settings::ChangeSetting;
+use crate::views::ViewRequest;
+use crate::zones::{RecordVerb, RecordsRequest, parse_zone};
 
 /// The maximum number of changes in a set.
 const MAX_CHANGES: usize = 10_000;
@@ -143,7 +143,7 @@ pub struct DeclareOne {
 
 impl DeclareOne {
     /// The deployment of a text that an importer has generated.
-    pub(crate) fn generated(zone: Name, content: String) -> DeclareOne {
+    pub fn generated(zone: Name, content: String) -> DeclareOne {
         DeclareOne { zone, content, source: None, private: false, prune: false, may_shrink: true, expect: None }
     }
 }
@@ -177,7 +177,8 @@ struct SetDraft {
     warnings: Vec<Diagnostic>,
 }
 
-pub(crate) const COMMIT_SET: ApiRequest<ChangeSet, ChangedSet> =
+/// Applies a change set atomically.
+pub const COMMIT_SET: ApiRequest<ChangeSet, ChangedSet> =
     post_body(CHANGES_PATH, "Apply a set of changes atomically, also across zones");
 
 pub(crate) async fn change(
@@ -193,12 +194,7 @@ pub(crate) async fn change(
 
 impl HistoryFeature {
     /// Applies a change set. `body` identifies the request.
-    pub(crate) async fn commit_set(
-        &self,
-        caller: &Caller,
-        request: ChangeSet,
-        body: &[u8],
-    ) -> Result<ChangedSet, ApiError> {
+    pub async fn commit_set(&self, caller: &Caller, request: ChangeSet, body: &[u8]) -> Result<ChangedSet, ApiError> {
         let bad = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
         let wait = parse_wait(request.wait, request.timeout.as_deref())?;
         if request.changes.is_empty() || request.changes.len() > MAX_CHANGES {

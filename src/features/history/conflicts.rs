@@ -4,22 +4,22 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
+use grapevine_configuration::cluster_state::ZoneOperation;
+use grapevine_configuration::policy::policy_zone;
+use grapevine_control::api::api_request::{ApiRequest, get, post};
+use grapevine_control::api::{ApiError, Caller, Needs, parse_origin};
+use grapevine_control::cluster::{EditIndex, contested_report, edits_of, standing, zone_argument};
+use grapevine_dns::master::rdata_to_text;
+use grapevine_dns::text::shell_word;
+use grapevine_dns::zone::Name;
+use grapevine_node::node::{Command, Incarnation, Node, ZoneConflicts};
+use grapevine_replication::{EditOrigin, EditSource, ShadowRule, Shadowed, Standing, ZoneNote, has_notes, zone_notes};
 use serde::Deserialize;
 
 use super::reports::{ConflictsReport, Dropped, IncarnationReport, ShadowedReport, ZoneConflictsReport};
 use super::state::{Ctx, HistoryFeature};
-use crate::api::api_request::{ApiRequest, get, post};
-use crate::api::{ApiError, Caller, Needs, parse_origin};
-use crate::cluster::{EditIndex, contested_report, edits_of, standing, zone_argument};
-use crate::cluster_state::ZoneOperation;
-use crate::features::blocking::broken_warning;
-use crate::features::settings::ConfigurationConflict;
-use crate::master::rdata_to_text;
-use crate::node::{Command, Incarnation, Node, ZoneConflicts};
-use crate::policy::policy_zone;
-use crate::replica::{EditOrigin, EditSource, ShadowRule, Shadowed, Standing, ZoneNote, has_notes, zone_notes};
-use crate::text::shell_word;
-use crate::zone::Name;
+use crate::blocking::broken_warning;
+use crate::settings::ConfigurationConflict;
 
 /// The conflicts from concurrent edits.
 pub const CONFLICTS: ApiRequest<(), ConflictsReport> = get("/v1/conflicts", "The conflicts from concurrent edits");

@@ -2,18 +2,20 @@
 
 use std::sync::Arc;
 
+use grapevine_control::admin::ConsoleFile;
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::{AnyEditor, Editor, PolicyReader, Reader, RecordEditor};
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{BLAME, ClusterFacts, Notice, Parts, Problem, Responders, Status, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::console_file;
+use grapevine_control::feature::Feature;
+use grapevine_node::inquiry::{FetchChange, FindEdits, FindSerial, OutlineChange};
+
 use super::kept_edits::KeepEditsJob;
 use super::state::HistoryFeature;
 use super::{change_set, commands, conflicts, log, tables, undo};
-use crate::admin::routes::{ApiRoute, on};
-use crate::admin::{ConsoleFile, console_file};
-use crate::api::Needs::{AnyEditor, Editor, PolicyReader, Reader, RecordEditor};
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{BLAME, ClusterFacts, Notice, Parts, Problem, Responders, Status, Tasks};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::features::zones::declare::MAX_BODY;
-use crate::inquiry::{FetchChange, FindEdits, FindSerial, OutlineChange};
+use crate::zones::declare::MAX_BODY;
 
 impl Feature for HistoryFeature {
     fn routes() -> Vec<ApiRoute> {

@@ -7,18 +7,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange};
+use grapevine_configuration::system_tables::{DeletedZone, Deletion};
+use grapevine_configuration::tables::Kind;
+use grapevine_control::api::{ApiError, Caller};
+use grapevine_control::cluster::jobs::Job;
+use grapevine_dns::master::{rdata_to_text, record_to_text};
+use grapevine_dns::text::{plural, shell_word};
+use grapevine_dns::zone::{Name, Record, RecordType, ZoneDelta};
+use grapevine_node::node::Command;
+use grapevine_replication::{Cause, EditOrigin, HistoryEntry, MissedChange, VersionVector};
+
 use super::state::HistoryFeature;
-use crate::api::{ApiError, Caller};
-use crate::cluster::jobs::Job;
-use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::features::settings::ConfigurationConflict;
-use crate::master::{rdata_to_text, record_to_text};
-use crate::node::Command;
-use crate::replica::{Cause, EditOrigin, HistoryEntry, MissedChange, VersionVector};
-use crate::system_tables::{DeletedZone, Deletion};
-use crate::tables::Kind;
-use crate::text::{plural, shell_word};
-use crate::zone::{Name, Record, RecordType, ZoneDelta};
+use crate::settings::ConfigurationConflict;
 
 /// The number of the newest history entries among which a deletion is that a crash may have interrupted.
 const RECENT_ENTRIES: usize = 100;

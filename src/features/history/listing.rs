@@ -1,17 +1,17 @@
 //! Renders history entries for clients. The rows or notes that a change has written to the catalog belong to its entry of a zone.
 
+use grapevine_configuration::blocking::changed_rules;
+use grapevine_configuration::cluster_state::ZoneKind;
+use grapevine_configuration::policy::policy_zone;
+use grapevine_configuration::registry::TABLES;
+use grapevine_configuration::tables::Tables;
+use grapevine_control::api::ApiError;
+use grapevine_control::cluster::LogEntry;
+use grapevine_dns::zone::{Record, ZoneDelta, catalog_name};
+use grapevine_replication::{CatalogRows, HistoryEntry, is_note};
+
 use super::log::log_entry;
 use super::state::HistoryFeature;
-use crate::api::ApiError;
-use crate::blocking::changed_rules;
-use crate::cluster::LogEntry;
-use crate::cluster_state::ZoneKind;
-use crate::policy::policy_zone;
-use crate::registry::TABLES;
-use crate::replica::CatalogRows;
-use crate::replica::{HistoryEntry, is_note};
-use crate::tables::Tables;
-use crate::zone::{Record, ZoneDelta, catalog_name};
 
 /// The most records of an entry that are decoded into rows and rules. An open console does that each second.
 const MAX_DECODED: usize = 400;

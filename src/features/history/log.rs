@@ -6,21 +6,23 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::migration::{with_old_forms_of, without_list_secrets};
+use grapevine_control::api::api_request::{ApiRequest, get, post};
+use grapevine_control::api::{ApiError, Caller, JSON, parse_origin, streamed};
+use grapevine_control::cluster::{
+    BlameReport, EditIndex, LogEntry, blocking, by, delta_lines, difference, edits_of, versions,
+};
+use grapevine_dns::master::{PRIVATE_LINE, record_to_text, render, view_comment};
+use grapevine_dns::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
+use grapevine_node::node::Incarnation;
+use grapevine_replication::{HistoryEntry, HistoryPage};
 use serde::Deserialize;
 
 use super::reports::{DiffReport, LogReport, RollbackReport, VersionReport};
 use super::state::{Ctx, HistoryFeature};
 use super::undo::zone_edit::ZoneUndo;
-use crate::api::api_request::{ApiRequest, get, post};
-use crate::api::{ApiError, Caller, JSON, parse_origin, streamed};
-use crate::cluster::{BlameReport, EditIndex, LogEntry, blocking, by, delta_lines, difference, edits_of, versions};
-use crate::cluster_state::ClusterSnapshot;
-use crate::features::alias::alias_comments;
-use crate::master::{PRIVATE_LINE, record_to_text, render, view_comment};
-use crate::migration::{with_old_forms_of, without_list_secrets};
-use crate::node::Incarnation;
-use crate::replica::{HistoryEntry, HistoryPage};
-use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
+use crate::alias::alias_comments;
 
 /// The maximum number of entries per response. A client continues from the number of the last one.
 const MAX_LOG: usize = 1000;
@@ -139,7 +141,8 @@ pub(crate) struct ShowQuery {
     signed: bool,
 }
 
-pub(crate) const SHOW: ApiRequest<(), VersionReport> =
+/// Prints one version of a zone.
+pub const SHOW: ApiRequest<(), VersionReport> =
     get("/v1/zones/{origin}/show", "One version as a master file").longer_by(15);
 
 pub(crate) async fn show(

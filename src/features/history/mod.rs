@@ -1,7 +1,7 @@
 //! The change history: log, diff, blame, conflicts, atomic change sets, rollback and undo.
 
 pub(crate) mod change_set;
-pub(crate) mod commands;
+pub mod commands;
 pub(crate) mod conflicts;
 mod feature;
 mod kept_edits;
@@ -13,14 +13,14 @@ pub(crate) mod tables;
 pub(crate) mod undo;
 mod undone;
 
-pub(crate) use change_set::COMMIT_SET;
+pub use change_set::COMMIT_SET;
 pub use change_set::{ChangeSet, DeclareOne, EditOne, NamesFor, OneChange};
 pub(crate) use commands::blame::origin_of;
 pub use conflicts::CONFLICTS;
-pub(crate) use log::SHOW;
+pub use log::SHOW;
 pub use log::ZONE_LOG;
 pub(crate) use reports::CHANGES;
 pub use reports::{ConflictsReport, DiffReport, Dropped, LogReport, RollbackReport, VersionReport, ZoneChange};
-pub(crate) use state::HistoryFeature;
+pub use state::HistoryFeature;
 pub use undo::routes::{UndoRequest, UndoneChange};
 pub(crate) use undone::UndoneChanges;

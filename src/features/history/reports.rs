@@ -2,12 +2,12 @@
 //!
 //! Scripts read them, so fields are only ever added. Records appear as lines of a master file.
 
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::cluster::{BlamedRecord, ContestedReport, LogEntry};
+use grapevine_dns::zone::Name;
 use serde::{Deserialize, Serialize};
 
-use crate::api::api_request::{ApiRequest, get};
-use crate::cluster::{BlamedRecord, ContestedReport, LogEntry};
-use crate::features::settings::ConfigurationConflict;
-use crate::zone::Name;
+use crate::settings::ConfigurationConflict;
 
 /// A part of a zone's history, the newest entry first.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]

@@ -3,20 +3,21 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_configuration::encryption::KeySealer;
+use grapevine_control::cluster::{Cluster, Component, Parts, Permissions};
+use grapevine_control::transaction::Transactions;
 use tokio::sync::Mutex;
 
 use super::undone::UndoIndex;
-use crate::cluster::{Cluster, Component, Parts, Permissions};
-use crate::encryption::KeySealer;
-use crate::features::access::AccessFeature;
-use crate::features::blocking::BlockingFeature;
-use crate::features::devices::DevicesFeature;
-use crate::features::dnssec::DnssecFeature;
-use crate::features::settings::SettingsFeature;
-use crate::features::views::ViewsFeature;
-use crate::transaction::Transactions;
+use crate::access::AccessFeature;
+use crate::blocking::BlockingFeature;
+use crate::devices::DevicesFeature;
+use crate::dnssec::DnssecFeature;
+use crate::settings::SettingsFeature;
+use crate::views::ViewsFeature;
 
-pub(crate) struct HistoryFeature {
+/// The history, undo and change sets.
+pub struct HistoryFeature {
     pub(super) cluster: Cluster,
     pub(super) transactions: Arc<Transactions>,
     pub(super) sealer: Arc<KeySealer>,

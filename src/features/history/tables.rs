@@ -3,13 +3,13 @@
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use grapevine_configuration::registry::TABLES;
+use grapevine_configuration::tables::ListedRow;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::api::{ApiError, Caller};
+use grapevine_control::cluster::blocking;
 
 use super::state::Ctx;
-use crate::api::api_request::{ApiRequest, get};
-use crate::api::{ApiError, Caller};
-use crate::cluster::blocking;
-use crate::registry::TABLES;
-use crate::tables::{ListedRow, Schema};
 
 pub(crate) const TABLE_ROWS: ApiRequest<(), Vec<ListedRow>> =
     get("/v1/tables/{name}", "The rows of a table of the cluster's configuration, without secrets");

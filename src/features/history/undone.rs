@@ -4,9 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use grapevine_control::api::ApiError;
+use grapevine_replication::{ChangeKey, ChangeKind, HistoryEntry, change_key};
+
 use super::state::HistoryFeature;
-use crate::api::ApiError;
-use crate::replica::{ChangeKey, ChangeKind, HistoryEntry, change_key};
 
 /// With more undos than this, the index starts again. That drops those which the history no longer has.
 const MAX_UNDOS: usize = 100_000;

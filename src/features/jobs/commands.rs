@@ -1,9 +1,10 @@
 //! `grapevine job list`.
 
+use grapevine_control::cli::{CommandFailure, Exit, OutputArgs, TextTable, warn};
+use grapevine_dns::text::span;
+use grapevine_io::host::wall_ms;
+
 use super::handlers::{JOBS, JobsReport};
-use crate::cli::{CommandFailure, Exit, OutputArgs, TextTable, warn};
-use crate::host::wall_ms;
-use crate::text::span;
 
 pub(super) fn list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let report = args.control.ask(JOBS)?;

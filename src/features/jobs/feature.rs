@@ -1,14 +1,15 @@
 //! Registers the job list.
 
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::Admin;
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::Responders;
+use grapevine_control::feature::Feature;
+use grapevine_membership::report::{NodeDetails, NodeReport};
+
 use super::commands;
 use super::handlers::{self, JOBS, ListJobs};
 use super::state::JobsFeature;
-use crate::admin::routes::{ApiRoute, on};
-use crate::api::Needs::Admin;
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::Responders;
-use crate::features::Feature;
-use crate::report::{NodeDetails, NodeReport};
 
 impl Feature for JobsFeature {
     fn routes() -> Vec<ApiRoute> {

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use axum::extract::State;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::cluster::Answers;
+use grapevine_control::cluster::jobs::JobStatus;
+use grapevine_node::inquiry::NamedRequest;
 use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
-use crate::api::api_request::{ApiRequest, get};
-use crate::cluster::Answers;
-use crate::cluster::jobs::JobStatus;
-use crate::inquiry::NamedRequest;
 
 pub(crate) const JOBS: ApiRequest<(), JobsReport> =
     get("/v1/jobs", "The background jobs of all nodes, with their last results");

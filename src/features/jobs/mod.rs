@@ -5,4 +5,4 @@ mod feature;
 mod handlers;
 mod state;
 
-pub(crate) use state::JobsFeature;
+pub use state::JobsFeature;

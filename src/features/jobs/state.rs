@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_control::cluster::{Cluster, Component, JobResults, Parts};
 
-use crate::cluster::{Cluster, Component, JobResults, Parts};
-
-pub(crate) struct JobsFeature {
+/// The status of background jobs.
+pub struct JobsFeature {
     pub(super) cluster: Cluster,
     pub(super) jobs: JobResults,
 }

@@ -1,13 +1,14 @@
 //! `grapevine local`.
 
-use super::handlers::{LOCAL, LocalReport, LocalRequest};
-use crate::cli::{
+use grapevine_configuration::local::{DEFAULT_TTL, DomainMode, LocalDomain};
+use grapevine_control::cli::{
     CommandFailure, Exit, NameArg, OutputArgs, TextTable, change_set, print, print_json, print_set, warn,
 };
-use crate::features::zones::{RecordVerb, compose};
-use crate::local::{DEFAULT_TTL, DomainMode, LocalDomain};
-use crate::node::WaitFor;
-use crate::zone::{Name, RecordType, ViewName};
+use grapevine_dns::zone::{Name, RecordType, ViewName};
+use grapevine_node::node::WaitFor;
+
+use super::handlers::{LOCAL, LocalReport, LocalRequest};
+use crate::zones::{RecordVerb, compose};
 
 /// Manages local names: records for names outside the cluster's zones
 #[derive(clap::Subcommand, Debug)]

@@ -2,19 +2,21 @@
 
 use std::sync::Arc;
 
+use grapevine_control::admin::ConsoleFile;
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::ApiError;
+use grapevine_control::api::Needs::PolicyReader;
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{ClusterFacts, Notice, Parts, Status, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::console_file;
+use grapevine_control::feature::Feature;
+use grapevine_control::transaction::{Diagnostic, Effect, WarningCode};
+use grapevine_node::node::Part;
+
 use super::jobs::{DeviceNamesJob, LeaseJob};
 use super::state::LocalFeature;
 use super::{commands, handlers};
-use crate::admin::routes::{ApiRoute, on};
-use crate::admin::{ConsoleFile, console_file};
-use crate::api::ApiError;
-use crate::api::Needs::PolicyReader;
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notice, Parts, Status, Tasks};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::node::Part;
-use crate::transaction::{Diagnostic, Effect, WarningCode};
 
 impl Feature for LocalFeature {
     fn routes() -> Vec<ApiRoute> {

@@ -6,25 +6,25 @@ use std::iter::successors;
 use axum::Json;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
+use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange};
+use grapevine_configuration::local::{
+    DeviceName, LocalDomain, LocalEdit, LocalMatch, LocalRecord, LocalSettings, LocalSource, MAX_ADDED_RECORDS,
+};
+use grapevine_configuration::migration::has_imported_names;
+use grapevine_configuration::policy::imported_zone;
+use grapevine_configuration::tables::{Kind, Tables};
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::api::{ApiError, Caller, ErrorCode, Needs};
+use grapevine_control::cluster::{Notice, Problem, blocking};
+use grapevine_control::transaction::Effect;
+use grapevine_dns::master::rdata_to_text;
+use grapevine_dns::observation::OwnName;
+use grapevine_dns::zone::{Change, Name, Record, RecordType, ViewName, ZoneSet};
+use grapevine_node::node::Part;
 use serde::{Deserialize, Serialize};
 
 use super::state::{Ctx, LocalFeature};
-use crate::api::api_request::{ApiRequest, get};
-use crate::api::{ApiError, Caller, ErrorCode, Needs};
-use crate::cluster::{Notice, Problem, blocking};
-use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::features::zones::{RecordVerb, RecordsRequest, shared_ttl};
-use crate::local::{
-    DeviceName, LocalDomain, LocalEdit, LocalMatch, LocalRecord, LocalSettings, LocalSource, MAX_ADDED_RECORDS,
-};
-use crate::master::rdata_to_text;
-use crate::migration::has_imported_names;
-use crate::node::Part;
-use crate::observation::OwnName;
-use crate::policy::imported_zone;
-use crate::tables::{Kind, Tables};
-use crate::transaction::Effect;
-use crate::zone::{Change, Name, Record, RecordType, ViewName, ZoneSet};
+use crate::zones::{RecordVerb, RecordsRequest, shared_ttl};
 
 /// The most warnings of one kind.
 const MAX_WARNINGS: usize = 10;
@@ -47,9 +47,9 @@ pub struct LocalRequest {
 
 /// The local names.
 #[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub(crate) struct LocalReport {
+pub struct LocalReport {
     /// The records, sorted by name.
-    pub(crate) records: Vec<LocalRecord>,
+    pub records: Vec<LocalRecord>,
     /// The domain rules.
     pub(super) domains: Vec<LocalDomain>,
     /// The setting `devices.domain`.
@@ -71,7 +71,8 @@ pub(crate) struct LocalQuery {
     limit: Option<usize>,
 }
 
-pub(crate) const LOCAL: ApiRequest<(), LocalReport> =
+/// Lists the local names.
+pub const LOCAL: ApiRequest<(), LocalReport> =
     get("/v1/local", "The local names, the local-only domains and the names of devices");
 
 pub(super) async fn list(

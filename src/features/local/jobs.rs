@@ -3,21 +3,21 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_answering::answer::device_name_obstacle;
+use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange};
+use grapevine_configuration::devices::{AddressEnd, Sighting};
+use grapevine_configuration::local::{Lease, assign_device_names, device_records, lease_changes};
+use grapevine_configuration::tables::RowChange;
+use grapevine_control::api::ApiError;
+use grapevine_control::cluster::blocking;
+use grapevine_control::cluster::jobs::Job;
+use grapevine_io::host::wall_ms;
+use grapevine_io::pace::pause_after;
+use grapevine_io::ports::DeviceLookup;
+use grapevine_node::node::{Command, NodeStatus};
 use tokio::time::Instant;
 
 use super::state::LocalFeature;
-use crate::answer::device_name_obstacle;
-use crate::api::ApiError;
-use crate::cluster::blocking;
-use crate::cluster::jobs::Job;
-use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::devices::{AddressEnd, Sighting};
-use crate::host::wall_ms;
-use crate::local::{Lease, assign_device_names, device_records, lease_changes};
-use crate::node::{Command, NodeStatus};
-use crate::pace::pause_after;
-use crate::ports::DeviceLookup;
-use crate::tables::RowChange;
 
 /// The shortest pause between two runs.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -94,7 +94,7 @@ impl LocalFeature {
     }
 
     /// Derives the names of devices, and serves them.
-    pub(crate) fn assign_names(&self) {
+    pub fn assign_names(&self) {
         // The borrow makes a new domain wait, so that the names in the old one cannot replace its names.
         let (zones, domain) = (Arc::clone(&self.served.0.load()), self.domain.borrow());
         let now_s = wall_ms() / 1000;

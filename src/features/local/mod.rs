@@ -1,4 +1,4 @@
-//! Local names, local-only domains and the names of devices. [`crate::local`] has their logic.
+//! Local names, local-only domains and the names of devices. [`grapevine_configuration::local`] has their logic.
 
 mod commands;
 mod feature;
@@ -6,6 +6,7 @@ mod handlers;
 mod jobs;
 mod state;
 
+pub use handlers::LOCAL;
 pub use handlers::LocalRequest;
-pub(crate) use handlers::{LOCAL, answered_owner, local_matches, local_names, signed_device_domain};
-pub(crate) use state::LocalFeature;
+pub(crate) use handlers::{answered_owner, local_matches, local_names, signed_device_domain};
+pub use state::LocalFeature;

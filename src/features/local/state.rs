@@ -3,15 +3,16 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_configuration::local::DeviceName;
+use grapevine_control::cluster::{Cluster, Component, Parts, ServedZones};
+use grapevine_dns::zone::Name;
+use grapevine_io::serve::ClientAnswers;
 use tokio::sync::watch;
 
-use crate::cluster::{Cluster, Component, Parts, ServedZones};
-use crate::features::devices::KnownDevices;
-use crate::local::DeviceName;
-use crate::serve::ClientAnswers;
-use crate::zone::Name;
+use crate::devices::KnownDevices;
 
-pub(crate) struct LocalFeature {
+/// Local names.
+pub struct LocalFeature {
     pub(super) cluster: Cluster,
     pub(super) served: ServedZones,
     pub(super) answers: ClientAnswers,

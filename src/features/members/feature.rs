@@ -2,17 +2,18 @@
 
 use std::sync::Arc;
 
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::{Admin, Reader};
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{Parts, ReportDiskFault, Responders, Tasks, publish_reports, watch_members};
+use grapevine_control::config::Config;
+use grapevine_control::feature::Feature;
+use grapevine_io::host::wall_ms;
+use grapevine_membership::report::NodeVitals;
+use grapevine_node::inquiry::{CurrentVitals, FullReport, WallClock};
+
 use super::state::MembersFeature;
 use super::{commands, handlers};
-use crate::admin::routes::{ApiRoute, on};
-use crate::api::Needs::{Admin, Reader};
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{Parts, ReportDiskFault, Responders, Tasks, publish_reports, watch_members};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::host::wall_ms;
-use crate::inquiry::{CurrentVitals, FullReport, WallClock};
-use crate::report::NodeVitals;
 
 impl Feature for MembersFeature {
     fn routes() -> Vec<ApiRoute> {

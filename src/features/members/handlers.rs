@@ -3,13 +3,13 @@
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
+use grapevine_control::api::api_request::{ApiRequest, get, post};
+use grapevine_control::api::{ApiError, Caller};
+use grapevine_membership::swim::MemberEvent;
+use grapevine_node::node::{Command, MemberStatus, Node};
 use serde::Deserialize;
 
 use super::state::Ctx;
-use crate::api::api_request::{ApiRequest, get, post};
-use crate::api::{ApiError, Caller};
-use crate::membership::MemberEvent;
-use crate::node::{Command, MemberStatus, Node};
 
 pub(crate) const MEMBERS: ApiRequest<(), Vec<MemberStatus>> = get("/v1/members", "The members");
 

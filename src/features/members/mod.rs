@@ -6,4 +6,4 @@ mod handlers;
 mod state;
 
 pub(crate) use commands::members::{word, zones_of};
-pub(crate) use state::MembersFeature;
+pub use state::MembersFeature;

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_control::cluster::{Cluster, Component, Parts, Reports};
+use grapevine_control::transaction::Transactions;
 
-use crate::cluster::{Cluster, Component, Parts, Reports};
-use crate::transaction::Transactions;
-
-pub(crate) struct MembersFeature {
+/// The members of the cluster, and joining it.
+pub struct MembersFeature {
     pub(super) cluster: Cluster,
     pub(super) transactions: Arc<Transactions>,
     pub(super) reports: Arc<Reports>,

@@ -3,8 +3,8 @@
 //! Terraform creates a zone first and its name servers later, and replaces them by deleting them first. Meanwhile DNS
 //! serves a placeholder, which this API does not show. A tool that found it would remove it, or even the zone.
 
-use crate::replica::no_server;
-use crate::zone::{Change, Record, RecordType, Zone};
+use grapevine_dns::zone::{Change, Record, RecordType, Zone};
+use grapevine_replication::no_server;
 
 /// The TTL of the placeholder record.
 pub(super) const NO_SERVER_TTL: u32 = 3600;
@@ -24,10 +24,11 @@ pub(super) fn keep_server(zone: &Zone, changes: &mut Vec<Change>) {
 
 #[cfg(test)]
 mod tests {
+    use grapevine_dns::master::{EditLines, ZoneFile};
+    use grapevine_dns::zone::Name;
+    use grapevine_replication::NO_SERVER;
+
     use super::*;
-    use crate::master::{EditLines, ZoneFile};
-    use crate::replica::NO_SERVER;
-    use crate::zone::Name;
 
     /// How many servers [`keep_server`] adds to these lines of an edit.
     fn added(server: &str, lines: &str) -> usize {

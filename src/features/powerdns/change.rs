@@ -5,6 +5,11 @@ use std::collections::BTreeSet;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
+use grapevine_control::api::{ApiError, Caller, read};
+use grapevine_dns::master::{EditLines, Verb, rdata_to_text};
+use grapevine_dns::zone::{Change, Name, RecordType, Zone};
+use grapevine_node::node::Part;
+use grapevine_replication::{EditTerms, ZoneNote};
 use serde::Deserialize;
 
 use super::apex::keep_server;
@@ -13,11 +18,6 @@ use super::content::read_content;
 use super::deadline::Deadline;
 use super::forms::{PowerRecord, PowerRrset, refusal};
 use super::state::Ctx;
-use crate::api::{ApiError, Caller, read};
-use crate::master::{EditLines, Verb, rdata_to_text};
-use crate::node::Part;
-use crate::replica::{EditTerms, ZoneNote};
-use crate::zone::{Change, Name, RecordType, Zone};
 
 #[derive(Debug, Deserialize)]
 pub(super) struct PowerChanges {

@@ -7,12 +7,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use grapevine_control::api::ApiError;
+use grapevine_dns::zone::{Name, Rdata, RecordType, ZoneSet};
+use grapevine_io::host::unix_time;
+use grapevine_replication::{ZoneNote, rrset_notes};
+
 use super::content::{content_text, read_content};
 use super::forms::{PowerComment, PowerRecord, refusal};
-use crate::api::ApiError;
-use crate::host::unix_time;
-use crate::replica::{ZoneNote, rrset_notes};
-use crate::zone::{Name, Rdata, RecordType, ZoneSet};
 
 /// The maximum number of comments per zone. All nodes have them in memory.
 const MAX_COMMENTS: usize = 10_000;
@@ -182,10 +183,10 @@ mod tests {
 
     #[test]
     fn the_golden_comment() {
-        let mut golden = crate::codec::golden::Golden::lasting("powerdns");
+        let mut golden = grapevine_dns::codec::golden::Golden::lasting("powerdns");
         let text = serde_json::to_string(&comment("mine", Some(7))).expect("it is JSON");
         golden.text("PowerComment", &text);
-        golden.text("KeptSettings", &crate::features::powerdns::settings::example());
+        golden.text("KeptSettings", &crate::powerdns::settings::example());
         golden.check();
     }
 }

@@ -1,8 +1,8 @@
 //! Rdata as PowerDNS parses and prints it. Terraform compares the strings.
 
-use crate::master::{RdataTextError, parse_rdata, rdata_to_text};
-use crate::zone::rdata::{Field, shape};
-use crate::zone::{Name, Rdata, RecordType};
+use grapevine_dns::master::{RdataTextError, parse_rdata, rdata_to_text};
+use grapevine_dns::zone::rdata::{Field, shape};
+use grapevine_dns::zone::{Name, Rdata, RecordType};
 
 /// The maximum length of a character-string (RFC 1035 §3.3).
 const MAX_STRING: usize = 255;

@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use grapevine_control::api::{ApiError, Caller};
+use grapevine_control::cluster::source_of;
+use grapevine_control::transaction::CommitOptions;
+use grapevine_dns::zone::Name;
+use grapevine_node::node::{Part, Transaction, Wait, WaitFor};
 use tokio::sync::MutexGuard;
 use tokio::time::{Instant, timeout_at};
 
 use super::state::PowerDnsFeature;
-use crate::api::{ApiError, Caller};
-use crate::cluster::source_of;
-use crate::node::{Part, Transaction, Wait, WaitFor};
-use crate::transaction::CommitOptions;
-use crate::zone::Name;
 
 /// The time limit of a request.
 const LIMIT: Duration = Duration::from_millis(4500);

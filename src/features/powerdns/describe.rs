@@ -10,6 +10,13 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
+use grapevine_configuration::cluster_state::{ClusterSnapshot, TRANSFER_KEYS, ZoneOperation};
+use grapevine_configuration::member_zones::all_mirrored_zones;
+use grapevine_configuration::secondary::MirroredZone;
+use grapevine_control::admin::unescaped;
+use grapevine_control::api::{ApiError, Caller, JSON, streamed};
+use grapevine_dns::zone::{Block, Name, NameEntry, Rdata, Zone, ZoneSet};
+use grapevine_replication::migration::without_alias_addresses;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
@@ -20,13 +27,6 @@ use super::forms::{PowerRecord, PowerRrset, refusal};
 use super::rules::clients;
 use super::settings::{KeptSettings, primaries};
 use super::state::{Ctx, PowerDnsFeature};
-use crate::admin::unescaped;
-use crate::api::{ApiError, Caller, JSON, streamed};
-use crate::cluster_state::{ClusterSnapshot, TRANSFER_KEYS, ZoneOperation};
-use crate::member_zones::all_mirrored_zones;
-use crate::replica::migration::without_alias_addresses;
-use crate::secondary::MirroredZone;
-use crate::zone::{Block, Name, NameEntry, Rdata, Zone, ZoneSet};
 
 #[derive(Debug, Deserialize)]
 pub(crate) struct ListQuery {

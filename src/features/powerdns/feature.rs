@@ -1,17 +1,18 @@
 //! Registers the PowerDNS API.
 
+use grapevine_control::admin::routes::{ApiRoute, delete, get, patch, post, put};
+use grapevine_control::api::Caller;
+use grapevine_control::api::Needs::{self, Admin, Editor, Reader, RecordEditor};
+use grapevine_control::cluster::{ClusterFacts, Notice, Problem, Status};
+use grapevine_control::feature::Feature;
+use grapevine_control::transaction::PartsOrigin;
+use grapevine_dns::zone::Name;
+use grapevine_node::node::Part;
+
 use super::rules::orphaned_rules;
 use super::state::PowerDnsFeature;
 use super::{change, describe, keys, metadata, search, server_info, tsig_keys, zones};
-use crate::admin::routes::{ApiRoute, delete, get, patch, post, put};
-use crate::api::Caller;
-use crate::api::Needs::{self, Admin, Editor, Reader, RecordEditor};
-use crate::cluster::{ClusterFacts, Notice, Problem, Status};
-use crate::features::Feature;
-use crate::features::zones::records::MAX_BODY;
-use crate::node::Part;
-use crate::transaction::PartsOrigin;
-use crate::zone::Name;
+use crate::zones::records::MAX_BODY;
 
 impl Feature for PowerDnsFeature {
     fn deleted_with(&self, zone: &Name, caller: &Caller, _: PartsOrigin) -> Option<Part> {

@@ -1,11 +1,10 @@
 //! The JSON of RRsets, which is read as leniently as PowerDNS reads it.
 
 use axum::http::StatusCode;
+use grapevine_control::api::ApiError;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
-
-use crate::api::ApiError;
 
 /// An RRset as PowerDNS writes it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

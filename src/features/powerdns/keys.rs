@@ -2,15 +2,15 @@
 
 use axum::Json;
 use axum::extract::{Path, State};
+use grapevine_configuration::dnssec::{PlannedKey, SigningPlan};
+use grapevine_control::api::ApiError;
+use grapevine_dns::zone::RecordType;
 use serde_json::{Value, json};
 
 use super::content::content_text;
 use super::forms::refusal;
 use super::state::Ctx;
-use crate::api::ApiError;
-use crate::dnssec::{PlannedKey, SigningPlan};
-use crate::features::dnssec::ds_text;
-use crate::zone::RecordType;
+use crate::dnssec::ds_text;
 
 /// The public parts of the keys with which the cluster signs a zone.
 pub(crate) async fn keys(State(shared): Ctx, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {

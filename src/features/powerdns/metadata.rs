@@ -6,6 +6,10 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
+use grapevine_configuration::cluster_state::{RULE_KINDS, UPDATE_KEYS, UPDATE_NETWORKS, granted_rules};
+use grapevine_control::api::{ApiError, Caller, Needs, read};
+use grapevine_dns::zone::Name;
+use grapevine_replication::zone_notes;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -15,10 +19,6 @@ use super::forms::refusal;
 use super::rules::{RuleChanges, clients};
 use super::settings::KeptSettings;
 use super::state::{Ctx, PowerDnsFeature};
-use crate::api::{ApiError, Caller, Needs, read};
-use crate::cluster_state::{RULE_KINDS, UPDATE_KEYS, UPDATE_NETWORKS, granted_rules};
-use crate::replica::zone_notes;
-use crate::zone::Name;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]

@@ -2,7 +2,7 @@
 //! NetBox. Names, fields and errors are those of PowerDNS Authoritative Server 4.9.
 //!
 //! A request becomes the same edit as one of the command line, on any node. PowerDNS's data besides records, such as
-//! comments, is in zone notes ([`crate::replica::ZoneNote`]).
+//! comments, is in zone notes ([`grapevine_replication::ZoneNote`]).
 
 mod apex;
 mod change;
@@ -22,4 +22,4 @@ mod state;
 mod tsig_keys;
 mod zones;
 
-pub(crate) use state::PowerDnsFeature;
+pub use state::PowerDnsFeature;

@@ -3,21 +3,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::http::{HeaderMap, StatusCode};
+use grapevine_configuration::access::{AccessRule, Rule};
+use grapevine_configuration::cluster_state::{
+    ClusterSnapshot, EntryChange, RuleKind, UPDATE_KEYS, UPDATE_NETWORKS, granted_rules,
+};
+use grapevine_configuration::system_tables::DeletedZone;
+use grapevine_configuration::tables::RowChange;
+use grapevine_control::api::{ApiError, Caller, Needs};
+use grapevine_dns::net::network;
+use grapevine_dns::zone::Name;
+use grapevine_node::node::Part;
+use grapevine_replication::{has_notes, zone_notes};
 use tokio::sync::MutexGuard;
 
 use super::deadline::Deadline;
 use super::forms::refusal;
 use super::settings::KeptSettings;
 use super::state::PowerDnsFeature;
-use crate::access::{AccessRule, Rule};
-use crate::api::{ApiError, Caller, Needs};
-use crate::cluster_state::{ClusterSnapshot, EntryChange, RuleKind, UPDATE_KEYS, UPDATE_NETWORKS, granted_rules};
-use crate::net::network;
-use crate::node::Part;
-use crate::replica::{has_notes, zone_notes};
-use crate::system_tables::DeletedZone;
-use crate::tables::RowChange;
-use crate::zone::Name;
 
 /// The rules that a request adds and removes.
 #[derive(Default)]

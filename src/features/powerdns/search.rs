@@ -2,6 +2,9 @@
 
 use axum::Json;
 use axum::extract::{Query, State};
+use grapevine_configuration::cluster_state::ZoneOperation;
+use grapevine_control::api::Caller;
+use grapevine_dns::zone::RecordType;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -10,9 +13,6 @@ use super::comments::Comments;
 use super::content::content_text;
 use super::describe::id_of;
 use super::state::Ctx;
-use crate::api::Caller;
-use crate::cluster_state::ZoneOperation;
-use crate::zone::RecordType;
 
 /// The maximum number of search results.
 const MAX_FOUND: usize = 1000;

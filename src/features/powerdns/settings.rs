@@ -3,15 +3,15 @@
 
 use std::collections::BTreeMap;
 
+use grapevine_configuration::cluster_state::RULE_KINDS;
+use grapevine_configuration::secondary::MirroredZone;
+use grapevine_control::api::ApiError;
+use grapevine_dns::zone::{Name, ZoneSet};
+use grapevine_replication::{ZoneNote, zone_notes};
 use serde::{Deserialize, Serialize};
 
 use super::comments::MAX_ACCOUNT;
 use super::forms::{or_default, refusal};
-use crate::api::ApiError;
-use crate::cluster_state::RULE_KINDS;
-use crate::replica::{ZoneNote, zone_notes};
-use crate::secondary::MirroredZone;
-use crate::zone::{Name, ZoneSet};
 
 /// The maximum size of the other settings, in bytes.
 const MAX_WORD: usize = 63;

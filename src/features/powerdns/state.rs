@@ -3,15 +3,16 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_control::cluster::{Cluster, Component, Parts, Permissions};
+use grapevine_control::transaction::Transactions;
+use grapevine_io::metrics::Metrics;
 
-use crate::cluster::{Cluster, Component, Parts, Permissions};
-use crate::features::access::AccessFeature;
-use crate::features::dnssec::DnssecFeature;
-use crate::features::zones::ZonesFeature;
-use crate::metrics::Metrics;
-use crate::transaction::Transactions;
+use crate::access::AccessFeature;
+use crate::dnssec::DnssecFeature;
+use crate::zones::ZonesFeature;
 
-pub(crate) struct PowerDnsFeature {
+/// The PowerDNS API.
+pub struct PowerDnsFeature {
     pub(super) cluster: Cluster,
     pub(super) transactions: Arc<Transactions>,
     pub(super) metrics: Arc<Metrics>,

@@ -4,6 +4,13 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
+use grapevine_configuration::access::TsigKey;
+use grapevine_configuration::cluster_state::EntryChange;
+use grapevine_configuration::tables::RowChange;
+use grapevine_control::api::{ApiError, Caller, read};
+use grapevine_control::transaction::Confirmation;
+use grapevine_dns::zone::{Name, catalog_name};
+use grapevine_io::host::random;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -11,13 +18,6 @@ use super::deadline::Deadline;
 use super::describe::{id_of, name_of};
 use super::forms::{or_default, refusal};
 use super::state::{Ctx, PowerDnsFeature};
-use crate::access::TsigKey;
-use crate::api::{ApiError, Caller, read};
-use crate::cluster_state::EntryChange;
-use crate::host::random;
-use crate::tables::RowChange;
-use crate::transaction::Confirmation;
-use crate::zone::{Name, catalog_name};
 
 #[derive(Deserialize)]
 struct NewKey {

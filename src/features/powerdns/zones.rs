@@ -7,6 +7,12 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
+use grapevine_configuration::cluster_state::TRANSFER_KEYS;
+use grapevine_control::api::{ApiError, Caller, read};
+use grapevine_dns::master::{Diagnostic, ZoneFile};
+use grapevine_dns::zone::{Name, RecordType, Zone, catalog_name};
+use grapevine_node::node::Part;
+use grapevine_replication::{NO_SERVER, zone_notes};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -20,13 +26,7 @@ use super::forms::{PowerRrset, or_default, refusal};
 use super::rules::clients;
 use super::settings::{KeptSettings, PowerSettings};
 use super::state::Ctx;
-use crate::api::{ApiError, Caller, read};
-use crate::cluster_state::TRANSFER_KEYS;
-use crate::features::zones::handlers;
-use crate::master::{Diagnostic, ZoneFile};
-use crate::node::Part;
-use crate::replica::{NO_SERVER, zone_notes};
-use crate::zone::{Name, RecordType, Zone, catalog_name};
+use crate::zones::handlers;
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]

@@ -2,20 +2,22 @@
 
 use std::sync::Arc;
 
+use grapevine_control::admin::ConsoleFile;
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::QueryReader;
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{Parts, Responders, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::console_file;
+use grapevine_control::feature::Feature;
+use grapevine_dns::codec;
+use grapevine_io::query_store::write_at_end;
+use grapevine_node::inquiry::QueryStatistics;
+
 use super::list_hits::{CountHits, LIST_HITS, list_hits};
 use super::member_search::{DetailedStatistics, SearchWithAddresses};
 use super::state::QueryLogFeature;
 use super::{commands, handlers};
-use crate::admin::routes::{ApiRoute, on};
-use crate::admin::{ConsoleFile, console_file};
-use crate::api::Needs::QueryReader;
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{Parts, Responders, Tasks};
-use crate::codec;
-use crate::config::Config;
-use crate::features::Feature;
-use crate::inquiry::QueryStatistics;
-use crate::query_store::write_at_end;
 
 impl Feature for QueryLogFeature {
     fn routes() -> Vec<ApiRoute> {

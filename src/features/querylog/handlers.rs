@@ -8,25 +8,25 @@ use axum::Json;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use domain::base::iana::Rcode;
+use grapevine_answering::querylog::{
+    AnswerSource, AskingClient, CacheCounts, DROPPED, FoundQueries, GapCause, KeptQuery, KeptSpan, Modification,
+    NodeFigures, QueryGap, QuerySearch, WantedAnswers, WantedNames, unpack_addresses,
+};
+use grapevine_control::api::ApiError;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::cluster::{MemberReply, blocking};
+use grapevine_dns::text::{QueryNameError, asked_name};
+use grapevine_dns::zone::{Name, ViewName};
+use grapevine_io::host::wall_ms;
+use grapevine_membership::swim::MemberState;
+use grapevine_node::node::{MemberStatus, NodeStatus};
 use serde::{Deserialize, Serialize};
 
 use super::reasons::{AnswerCause, PastRule, rule_note};
 use super::state::{Ctx, QueryLogFeature};
 use super::traffic::{TrafficPart, intervals};
-use crate::api::ApiError;
-use crate::api::api_request::{ApiRequest, get};
-use crate::cluster::{MemberReply, blocking};
-use crate::features::devices::DeviceNames;
-use crate::features::explain::PresentReason;
-use crate::host::wall_ms;
-use crate::membership::MemberState;
-use crate::node::{MemberStatus, NodeStatus};
-use crate::querylog::{
-    AnswerSource, AskingClient, CacheCounts, DROPPED, FoundQueries, GapCause, KeptQuery, KeptSpan, Modification,
-    NodeFigures, QueryGap, QuerySearch, WantedAnswers, WantedNames, unpack_addresses,
-};
-use crate::text::{QueryNameError, asked_name};
-use crate::zone::{Name, ViewName};
+use crate::devices::DeviceNames;
+use crate::explain::PresentReason;
 
 /// The default number of queries in a response.
 const USUAL_LIMIT: u32 = 100;

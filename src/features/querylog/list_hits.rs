@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
+use grapevine_answering::querylog::PolicyHits;
+use grapevine_configuration::policy::list_of;
+use grapevine_control::api::ApiError;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::cluster::blocking;
+use grapevine_io::host::wall_ms;
+use grapevine_node::inquiry::NamedRequest;
 use serde::{Deserialize, Serialize};
 
 use super::state::{Ctx, QueryLogFeature};
-use crate::api::ApiError;
-use crate::api::api_request::{ApiRequest, get};
-use crate::cluster::blocking;
-use crate::host::wall_ms;
-use crate::inquiry::NamedRequest;
-use crate::policy::list_of;
-use crate::querylog::PolicyHits;
 
 const DAY_MS: u64 = 86_400_000;
 /// How long a member may take to count.

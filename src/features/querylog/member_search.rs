@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use grapevine_answering::querylog::{FoundQueries, NodeFigures, QuerySearch, TrafficDetails};
+use grapevine_control::cluster::MemberReply;
+use grapevine_node::inquiry::NamedRequest;
+use grapevine_node::node::NodeStatus;
 use serde::{Deserialize, Serialize};
 
 use super::state::QueryLogFeature;
-use crate::cluster::MemberReply;
-use crate::inquiry::NamedRequest;
-use crate::node::NodeStatus;
-use crate::querylog::{FoundQueries, NodeFigures, QuerySearch, TrafficDetails};
 
 /// How long a node may search. A large store on a slow disk takes a while.
 const SEARCH_TIME: Duration = Duration::from_secs(8);

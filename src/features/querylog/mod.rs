@@ -1,4 +1,4 @@
-//! The query log and its statistics, merged from all nodes. [`crate::query_store`] records the queries.
+//! The query log and its statistics, merged from all nodes. [`grapevine_io::query_store`] records the queries.
 
 pub(crate) mod commands;
 mod feature;
@@ -12,4 +12,4 @@ mod traffic;
 pub(crate) use commands::time_span::SpanArgs;
 pub(crate) use handlers::FIGURES;
 pub use handlers::{FiguresReport, QueriesReport};
-pub(crate) use state::QueryLogFeature;
+pub use state::QueryLogFeature;

@@ -1,13 +1,12 @@
 //! Explains where a logged answer came from, and why it was changed.
 
 use domain::base::iana::Rcode;
+use grapevine_answering::querylog::{AnswerSource, KeptQuery, LoggedRule, Modification, PolicyMatch};
+use grapevine_configuration::cluster_state::ZoneKind;
+use grapevine_configuration::policy::{Hours, Schedule, group_of, list_of};
+use grapevine_dns::text::shell_word;
+use grapevine_dns::zone::{Name, ViewName};
 use serde::{Deserialize, Serialize};
-
-use crate::cluster_state::ZoneKind;
-use crate::policy::{Hours, Schedule, group_of, list_of};
-use crate::querylog::{AnswerSource, KeptQuery, LoggedRule, Modification, PolicyMatch};
-use crate::text::shell_word;
-use crate::zone::{Name, ViewName};
 
 /// Where a logged answer came from.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_control::cluster::{Cluster, Component, Parts};
+use grapevine_io::query_store::QueryStore;
 
-use crate::cluster::{Cluster, Component, Parts};
-use crate::features::devices::DevicesFeature;
-use crate::features::explain::ExplainFeature;
-use crate::query_store::QueryStore;
+use crate::devices::DevicesFeature;
+use crate::explain::ExplainFeature;
 
-pub(crate) struct QueryLogFeature {
+/// The query log and its statistics.
+pub struct QueryLogFeature {
     pub(super) cluster: Cluster,
     pub(super) queries: Arc<QueryStore>,
     pub(super) devices: Arc<DevicesFeature>,

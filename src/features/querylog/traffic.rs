@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use grapevine_answering::querylog::{CacheCounts, Traffic};
 use serde::{Deserialize, Serialize};
-
-use crate::querylog::{CacheCounts, Traffic};
 
 /// The traffic in one interval. The optional fields are `null` during a rolling upgrade.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]

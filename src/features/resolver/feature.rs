@@ -2,18 +2,19 @@
 
 use std::sync::Arc;
 
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Caller;
+use grapevine_control::api::Needs::{Admin, PolicyReader};
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{Cluster, Gauge, Parts, Responders, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::feature::Feature;
+use grapevine_membership::report::{NodeDetails, NodeReport};
+use grapevine_node::inquiry::{FlushCache, ProbeUpstreams, SharedResolution};
+
 use super::sharing::CacheSharing;
 use super::state::ResolverFeature;
 use super::{commands, handlers, negative_anchors, unsigned};
-use crate::admin::routes::{ApiRoute, on};
-use crate::api::Caller;
-use crate::api::Needs::{Admin, PolicyReader};
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{Cluster, Gauge, Parts, Responders, Tasks};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::inquiry::{FlushCache, ProbeUpstreams, SharedResolution};
-use crate::report::{NodeDetails, NodeReport};
 
 impl Feature for ResolverFeature {
     fn routes() -> Vec<ApiRoute> {

@@ -6,15 +6,15 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use grapevine_answering::resolution::{CachedAnswer, FlushReport, ResolverReport};
+use grapevine_control::api::api_request::{ApiRequest, get, post};
+use grapevine_control::api::{ApiError, parse_origin};
+use grapevine_control::cluster::Answers;
+use grapevine_io::resolver::{Resolver, silent_upstreams};
+use grapevine_node::inquiry::FlushCache;
 
 use super::notices::RESOLUTION_FAILS;
 use super::state::{Ctx, ResolverFeature};
-use crate::api::api_request::{ApiRequest, get, post};
-use crate::api::{ApiError, parse_origin};
-use crate::cluster::Answers;
-use crate::inquiry::FlushCache;
-use crate::resolution::{CachedAnswer, FlushReport, ResolverReport};
-use crate::resolver::{Resolver, silent_upstreams};
 
 pub(crate) const RESOLVER: ApiRequest<(), ResolverReport> = get("/v1/resolver", "The upstream resolvers and the cache");
 
@@ -22,7 +22,8 @@ pub(crate) async fn report(State(shared): Ctx) -> Result<Json<ResolverReport>, A
     Ok(Json(shared.resolver()?.report()))
 }
 
-pub(crate) const SILENT_UPSTREAMS: ApiRequest<(), Vec<String>> =
+/// Lists the upstreams that do not answer.
+pub const SILENT_UPSTREAMS: ApiRequest<(), Vec<String>> =
     get("/v1/resolver/silent", "Query each upstream now, and list those that do not respond");
 
 pub(crate) async fn silent(State(shared): Ctx) -> Json<Vec<String>> {

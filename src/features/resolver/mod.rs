@@ -1,4 +1,4 @@
-//! The upstreams and the cache of the recursive resolver, and cache sharing between members. [`crate::resolver`] resolves.
+//! The upstreams and the cache of the recursive resolver, and cache sharing between members. [`grapevine_io::resolver`] resolves.
 
 pub(crate) mod commands;
 mod feature;
@@ -10,7 +10,7 @@ mod state;
 mod unsigned;
 mod validation;
 
-pub(crate) use handlers::SILENT_UPSTREAMS;
-pub(crate) use state::ResolverFeature;
+pub use handlers::SILENT_UPSTREAMS;
+pub use state::ResolverFeature;
 pub(crate) use unsigned::{dns64_remarks, stripping_warnings, unvalidated_remarks};
-pub(crate) use validation::start_validation;
+pub use validation::start_validation;

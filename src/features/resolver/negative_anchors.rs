@@ -6,18 +6,18 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
+use grapevine_configuration::cluster_state::EntryChange;
+use grapevine_configuration::system_tables::LEVEL;
+use grapevine_configuration::tables::{Kind, RowChange};
+use grapevine_configuration::validation_policy::NegativeAnchor;
+use grapevine_control::api::api_request::{ApiRequest, get, post_body};
+use grapevine_control::api::{ApiError, Caller, read};
+use grapevine_control::transaction::{ALL_MEMBERS, Confirmation};
+use grapevine_dns::zone::Name;
+use grapevine_io::host::wall_ms;
 use serde::{Deserialize, Serialize};
 
 use super::state::{Ctx, ResolverFeature};
-use crate::api::api_request::{ApiRequest, get, post_body};
-use crate::api::{ApiError, Caller, read};
-use crate::cluster_state::EntryChange;
-use crate::host::wall_ms;
-use crate::system_tables::LEVEL;
-use crate::tables::{Kind, RowChange};
-use crate::transaction::{ALL_MEMBERS, Confirmation};
-use crate::validation_policy::NegativeAnchor;
-use crate::zone::Name;
 
 const DEFAULT_LIFETIME: Duration = Duration::from_hours(24);
 /// RFC 7646 §4 recommends this limit.

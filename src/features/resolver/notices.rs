@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::{Notice, Problem};
+use grapevine_control::cluster::{Notice, Problem};
 
 /// The beginning of a member's warning, which the cause follows. Members of other releases read it.
 pub(super) const RESOLUTION_FAILS: &str = "recursive resolution fails: ";

@@ -5,18 +5,17 @@ use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use grapevine_control::cluster::{Ended, MemberClient};
+use grapevine_dns::rendezvous::{choose_member, weight};
+use grapevine_io::metrics::Metrics;
+use grapevine_io::ports::{RecentStatus, StatusHandle, StatusScope};
+use grapevine_io::resolver::{OwnerRequest, QueryOwners, SharingMembers};
+use grapevine_node::inquiry::SharedResolution;
+use grapevine_node::node::{MemberStatus, NodeStatus, REQUEST_TIMEOUT};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-
-use crate::cluster::{Ended, MemberClient};
-use crate::inquiry::SharedResolution;
-use crate::metrics::Metrics;
-use crate::node::{MemberStatus, NodeStatus, REQUEST_TIMEOUT};
-use crate::ports::{RecentStatus, StatusHandle, StatusScope};
-use crate::rendezvous::{choose_member, weight};
-use crate::resolver::{OwnerRequest, QueryOwners, SharingMembers};
 
 /// The maximum number of concurrent queries to other members. Further ones wait briefly, then this node queries the
 /// upstreams itself.

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_control::cluster::{Cluster, Component, Parts};
+use grapevine_control::transaction::Transactions;
+use grapevine_io::resolver::ResolverSlot;
 
-use crate::cluster::{Cluster, Component, Parts};
-use crate::resolver::ResolverSlot;
-use crate::transaction::Transactions;
-
-pub(crate) struct ResolverFeature {
+/// The commands and reports of the resolver.
+pub struct ResolverFeature {
     pub(super) cluster: Cluster,
     pub(super) resolver: Arc<ResolverSlot>,
     pub(super) transactions: Arc<Transactions>,

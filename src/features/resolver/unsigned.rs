@@ -3,16 +3,16 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use grapevine_configuration::cluster_state::EntryChange;
+use grapevine_configuration::tables::{Kind, RowChange};
+use grapevine_configuration::validation_policy::{AcceptedUpstream, SigningUpstream};
+use grapevine_control::api::api_request::{ApiRequest, post};
+use grapevine_control::api::{ApiError, Caller};
+use grapevine_control::transaction::{ALL_MEMBERS, Confirmation};
+use grapevine_io::host::wall_ms;
+use grapevine_io::resolver::{ACCEPT_COMMAND, Dns64Upstream, MissingSignatures, Resolver, UnsignedUpstream};
 
 use super::state::Ctx;
-use crate::api::api_request::{ApiRequest, post};
-use crate::api::{ApiError, Caller};
-use crate::cluster_state::EntryChange;
-use crate::host::wall_ms;
-use crate::resolver::{ACCEPT_COMMAND, Dns64Upstream, MissingSignatures, Resolver, UnsignedUpstream};
-use crate::tables::{Kind, RowChange};
-use crate::transaction::{ALL_MEMBERS, Confirmation};
-use crate::validation_policy::{AcceptedUpstream, SigningUpstream};
 
 /// The upstreams that are used without validation although the settings ask for it. They need no attention.
 pub(crate) fn unvalidated_remarks(resolver: &Resolver) -> Vec<String> {

@@ -4,19 +4,19 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::EntryChange;
+use grapevine_configuration::system_tables::LEVEL;
+use grapevine_configuration::tables::RowChange;
+use grapevine_configuration::validation_policy::{InheritedExemptions, SigningUpstream, ValidationRules};
+use grapevine_dns::zone::ZoneSet;
+use grapevine_io::host::wall_ms;
+use grapevine_io::ports::{Published, RecentStatus, StatusScope};
+use grapevine_io::resolver::ResolverSlot;
+use grapevine_node::node::Command;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::state::ResolverFeature;
-use crate::cluster_state::EntryChange;
-use crate::host::wall_ms;
-use crate::node::Command;
-use crate::ports::{Published, RecentStatus, StatusScope};
-use crate::resolver::ResolverSlot;
-use crate::system_tables::LEVEL;
-use crate::tables::RowChange;
-use crate::validation_policy::{InheritedExemptions, SigningUpstream, ValidationRules};
-use crate::zone::ZoneSet;
 
 /// How often negative trust anchors are checked for expiry. The wall clock can jump, so no timer is set for it.
 const EXPIRY_CHECK: Duration = Duration::from_millis(250);
@@ -24,7 +24,7 @@ const EXPIRY_CHECK: Duration = Duration::from_millis(250);
 const RETRY: Duration = Duration::from_secs(1);
 
 /// Gives the resolver its rules before the first query. `predates_validation` if the store is from an earlier release.
-pub(crate) fn start_validation(resolver: &ResolverSlot, zones: &Published, predates_validation: bool) {
+pub fn start_validation(resolver: &ResolverSlot, zones: &Published, predates_validation: bool) {
     let has_exemptions = InheritedExemptions::of(zones.load().state().tables()).is_some();
     resolver.validation().set_upgrading(predates_validation && !has_exemptions);
     apply_rules(resolver, zones);

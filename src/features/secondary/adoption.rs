@@ -4,20 +4,20 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::http::StatusCode;
+use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange};
+use grapevine_configuration::member_zones::dependent_members;
+use grapevine_configuration::secondary::MirroredZone;
+use grapevine_configuration::tables::RowId;
+use grapevine_control::api::{ApiError, Caller};
+use grapevine_control::cluster::source_of;
+use grapevine_control::transaction::irreversible;
+use grapevine_dns::zone::{Change, Name, served_serial};
+use grapevine_node::node::{Command, Part, Transaction};
+use grapevine_replication::{EditOrigin, EditSource};
 use serde::{Deserialize, Serialize};
 
 use super::state::SecondaryFeature;
-use crate::api::{ApiError, Caller};
-use crate::cluster::source_of;
-use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::features::alias::adopt_aliases;
-use crate::member_zones::dependent_members;
-use crate::node::{Command, Part, Transaction};
-use crate::replica::{EditOrigin, EditSource};
-use crate::secondary::MirroredZone;
-use crate::tables::RowId;
-use crate::transaction::irreversible;
-use crate::zone::{Change, Name, served_serial};
+use crate::alias::adopt_aliases;
 
 /// The zone is not signed any more, so its records can be edited on any node.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]

@@ -6,23 +6,24 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use grapevine_configuration::cluster_state::{ClusterSnapshot, ZoneKind};
+use grapevine_configuration::member_zones::all_mirrored_zones;
+use grapevine_configuration::secondary::{CatalogZone, member_owner};
+use grapevine_configuration::tables::{Kind, RowChange};
+use grapevine_control::api::api_request::{ApiRequest, post_body};
+use grapevine_control::api::{ApiError, Caller, parse_base_origin, read};
+use grapevine_dns::zone::{Name, RecordType, Rrset, Zone};
+use grapevine_node::node::NodeStatus;
 use tokio::time::timeout;
 
 use super::catalogs::has_version;
 use super::state::Ctx;
-use crate::api::api_request::{ApiRequest, post_body};
-use crate::api::{ApiError, Caller, parse_base_origin, read};
-use crate::cluster_state::{ClusterSnapshot, ZoneKind};
-use crate::member_zones::all_mirrored_zones;
-use crate::node::NodeStatus;
-use crate::secondary::{CatalogZone, member_owner};
-use crate::tables::{Kind, RowChange};
-use crate::zone::{Name, RecordType, Rrset, Zone};
 
 /// How long a request for a new catalog waits for the member that creates its zone.
 const CREATION_TIME: Duration = Duration::from_secs(5);
 
-pub(crate) const KEEP_CATALOG: ApiRequest<bool, ()> =
+/// Starts or ends the generation of a catalog zone.
+pub const KEEP_CATALOG: ApiRequest<bool, ()> =
     post_body("/v1/zones/{origin}/catalog", "Start or stop generating a catalog zone");
 
 /// Starts or stops generating a catalog zone of the cluster's zones.

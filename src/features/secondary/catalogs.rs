@@ -8,20 +8,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::access::ClientAction;
+use grapevine_configuration::cluster_state::{ClusterSnapshot, ZoneOperation};
+use grapevine_configuration::secondary::member_owner;
+use grapevine_control::api::ApiError;
+use grapevine_control::cluster::Cluster;
+use grapevine_control::cluster::jobs::{Job, Owner};
+use grapevine_dns::zone::{Change, Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, wire_parent};
+use grapevine_io::ports::PublishedZones;
+use grapevine_membership::readiness::ReadinessState;
+use grapevine_node::node::{Command, Edit, Part};
+use grapevine_replication::{EditOrigin, EditSource, awaited_zones};
 use tokio::time::Instant;
 
 use super::properties::{parts_of, removed_properties, undone_deletion};
-use crate::access::ClientAction;
-use crate::api::ApiError;
-use crate::cluster::Cluster;
-use crate::cluster::jobs::{Job, Owner};
-use crate::cluster_state::{ClusterSnapshot, ZoneOperation};
-use crate::node::{Command, Edit, Part};
-use crate::ports::PublishedZones;
-use crate::readiness::ReadinessState;
-use crate::replica::{EditOrigin, EditSource, awaited_zones};
-use crate::secondary::member_owner;
-use crate::zone::{Change, Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, wire_parent};
 
 /// The TTL of the records. Nobody resolves them.
 const TTL: u32 = 0;

@@ -3,26 +3,27 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::secondary::SecondarySettings;
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::{Admin, Reader};
+use grapevine_control::api::{ApiError, Caller};
+use grapevine_control::cli::CommandSpec;
+use grapevine_control::cluster::{ClusterFacts, Notice, Parts, Problem, Reports, Responders, Status, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::feature::Feature;
+use grapevine_control::transaction::{Diagnostic, Effect, FollowUp, PartsOrigin};
+use grapevine_dns::zone::Name;
+use grapevine_io::host::unix_time;
+use grapevine_membership::report::{NodeDetails, NodeReport};
+use grapevine_node::inquiry::FailingSecondaries;
+use grapevine_node::node::Part;
+
 use super::catalogs::{CatalogJob, remove_deleted, restore_deployed};
 use super::notices::{mirror_notices, missing_keys};
 use super::notifier::Notifier;
 use super::refresh_job::RefreshJob;
 use super::state::{NotifiedZones, SecondaryFeature};
 use super::{catalog_request, commands, handlers, warnings};
-use crate::admin::routes::{ApiRoute, on};
-use crate::api::Needs::{Admin, Reader};
-use crate::api::{ApiError, Caller};
-use crate::cli::CommandSpec;
-use crate::cluster::{ClusterFacts, Notice, Parts, Problem, Reports, Responders, Status, Tasks};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::host::unix_time;
-use crate::inquiry::FailingSecondaries;
-use crate::node::Part;
-use crate::report::{NodeDetails, NodeReport};
-use crate::secondary::SecondarySettings;
-use crate::transaction::{Diagnostic, Effect, FollowUp, PartsOrigin};
-use crate::zone::Name;
 
 impl Feature for SecondaryFeature {
     fn routes() -> Vec<ApiRoute> {

@@ -6,23 +6,23 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use grapevine_configuration::blocking::new_policy_zone;
+use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange};
+use grapevine_configuration::member_zones::all_mirrored_zones;
+use grapevine_configuration::secondary::{MirrorState, MirroredZone, MirroredZoneError};
+use grapevine_control::api::api_request::{ApiRequest, get, post_body};
+use grapevine_control::api::{ApiError, Caller, parse_base_origin, read};
+use grapevine_control::cluster::source_of;
+use grapevine_dns::zone::Name;
+use grapevine_io::host::unix_time;
+use grapevine_io::late_address::is_own;
+use grapevine_node::inquiry::FailingSecondaries;
+use grapevine_node::node::{NodeStatus, Part, Transaction};
 use serde::{Deserialize, Serialize};
 
 use super::notices::long_silent;
 use super::state::{Ctx, SecondaryFeature};
-use crate::api::api_request::{ApiRequest, get, post_body};
-use crate::api::{ApiError, Caller, parse_base_origin, read};
-use crate::blocking::new_policy_zone;
-use crate::cluster::source_of;
-use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::features::alias::zone_remarks;
-use crate::host::unix_time;
-use crate::inquiry::FailingSecondaries;
-use crate::late_address::is_own;
-use crate::member_zones::all_mirrored_zones;
-use crate::node::{NodeStatus, Part, Transaction};
-use crate::secondary::{MirrorState, MirroredZone, MirroredZoneError};
-use crate::zone::Name;
+use crate::alias::zone_remarks;
 
 /// The most failing zones in a node report.
 const MAX_FAILURES: usize = 1000;
@@ -61,7 +61,8 @@ pub struct MirrorReport {
     pub remark: Option<String>,
 }
 
-pub(crate) const MIRROR: ApiRequest<MirrorRequest, ()> =
+/// Adds a secondary zone.
+pub const MIRROR: ApiRequest<MirrorRequest, ()> =
     post_body("/v1/zones/{origin}/mirror", "Make the zone a secondary zone");
 
 pub(crate) async fn mirror(

@@ -4,8 +4,8 @@
 
 use std::fmt;
 
-use crate::text::and_more;
-use crate::zone::{Name, Record, RecordType, Soa, Zone, ZoneContent, serial_gt};
+use grapevine_dns::text::and_more;
+use grapevine_dns::zone::{Name, Record, RecordType, Soa, Zone, ZoneContent, serial_gt};
 
 /// The maximum number of records in a first transfer. A primary could send records for ever.
 const MAX_RECORDS: usize = 20_000_000;
@@ -208,8 +208,9 @@ fn most_records(served: Option<&Zone>) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use grapevine_dns::zone::Rdata;
+
     use super::*;
-    use crate::zone::Rdata;
 
     fn name(text: &str) -> Name {
         text.parse().expect("a name")

@@ -1,11 +1,11 @@
 //! Zone exchange with other name servers: secondary zones, catalog zones and outgoing NOTIFY.
 //!
-//! [`crate::answer`] writes outgoing transfers, and [`crate::serve`] sends them.
+//! [`grapevine_answering::answer`] writes outgoing transfers, and [`grapevine_io::serve`] sends them.
 
 mod adoption;
 mod catalog_request;
 mod catalogs;
-pub(crate) mod commands;
+pub mod commands;
 mod feature;
 pub(crate) mod handlers;
 mod incoming_zone;
@@ -21,8 +21,9 @@ mod state;
 mod warnings;
 
 pub use adoption::Adopted;
-pub(crate) use catalog_request::KEEP_CATALOG;
-pub(crate) use handlers::{MIRROR, follow_command};
+pub use catalog_request::KEEP_CATALOG;
+pub use handlers::MIRROR;
+pub(crate) use handlers::follow_command;
 pub use handlers::{MirrorReport, MirrorRequest};
 pub(crate) use properties::removed_properties;
-pub(crate) use state::{NotifiedZones, SecondaryFeature};
+pub use state::{NotifiedZones, SecondaryFeature};

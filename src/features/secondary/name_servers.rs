@@ -4,12 +4,11 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_dns::observation::NameAddresses;
+use grapevine_dns::zone::{Name, RecordType, Rrset, Zone, ZoneSet};
+use grapevine_io::resolver::{ResolverSlot, by_system, resolved};
 use quick_cache::sync::Cache;
 use tokio::time::Instant;
-
-use crate::observation::NameAddresses;
-use crate::resolver::{ResolverSlot, by_system, resolved};
-use crate::zone::{Name, RecordType, Rrset, Zone, ZoneSet};
 
 /// How long an address from outside the node's zones is cached.
 const ADDRESS_AGE: Duration = Duration::from_mins(1);
@@ -68,8 +67,9 @@ impl NameServers {
 
 #[cfg(test)]
 mod tests {
+    use grapevine_dns::zone::{Rdata, Record, Soa, ZoneContent};
+
     use super::*;
-    use crate::zone::{Rdata, Record, Soa, ZoneContent};
 
     #[test]
     fn the_servers_of_a_zone_are_its_ns_set_without_the_primary() {

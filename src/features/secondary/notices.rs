@@ -3,13 +3,16 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::member_zones::{
+    abandoned_zones, all_mirrored_zones, clashing_zones, contested_zones, is_reserved,
+};
+use grapevine_configuration::secondary::{MirrorState, SecondarySettings};
+use grapevine_control::cluster::{Notice, Problem};
+use grapevine_dns::text::span;
+use grapevine_dns::zone::{Name, Zone};
+
 use super::refresh::RefreshError;
-use crate::cluster::{Notice, Problem};
-use crate::cluster_state::ClusterSnapshot;
-use crate::member_zones::{abandoned_zones, all_mirrored_zones, clashing_zones, contested_zones, is_reserved};
-use crate::secondary::{MirrorState, SecondarySettings};
-use crate::text::span;
-use crate::zone::{Name, Zone};
 
 /// The maximum number of reasons with their own notice. If a primary is down, all its zones have the same reason.
 const MAX_REASONS: usize = 2;
@@ -164,8 +167,9 @@ fn named(zones: &[&Name]) -> String {
 mod tests {
     use std::sync::Arc;
 
+    use grapevine_dns::zone::{Rdata, Record, RecordType, Soa, ZoneContent, ZoneSet, catalog_name};
+
     use super::*;
-    use crate::zone::{Rdata, Record, RecordType, Soa, ZoneContent, ZoneSet, catalog_name};
 
     const NOW: Duration = Duration::from_secs(1_000_000);
 

@@ -1,4 +1,4 @@
-//! Notifies secondaries of changed zones. [`crate::secondary::notifications`] decides, and this task does the lookups and sends the
+//! Notifies secondaries of changed zones. [`grapevine_configuration::secondary::notifications`] decides, and this task does the lookups and sends the
 //! messages.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -7,6 +7,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use domain::base::iana::Rcode;
+use grapevine_configuration::access::{ClientAction, CredentialKind, Requester};
+use grapevine_configuration::cluster_state::ZoneKind;
+use grapevine_configuration::secondary::{Notifications, NotifyMode, Recipient, SecondarySettings};
+use grapevine_control::cluster::{Parts, ServedZones};
+use grapevine_dns::zone::{Name, ZoneSet, serial_gt};
+use grapevine_io::audit::AuditJournal;
+use grapevine_io::host::random;
+use grapevine_io::metrics::Metrics;
+use grapevine_io::pace::pause_after;
+use grapevine_io::ports::{Published, StatusHandle};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
@@ -14,16 +24,6 @@ use tokio::time::{Instant, sleep_until};
 use super::name_servers::{self, NameServers};
 use super::notify_message::{code_of, exchange, notify_message, serial_in, soa_query};
 use super::state::SecondaryFeature;
-use crate::access::{ClientAction, CredentialKind, Requester};
-use crate::audit::AuditJournal;
-use crate::cluster::{Parts, ServedZones};
-use crate::cluster_state::ZoneKind;
-use crate::host::random;
-use crate::metrics::Metrics;
-use crate::pace::pause_after;
-use crate::ports::{Published, StatusHandle};
-use crate::secondary::{Notifications, NotifyMode, Recipient, SecondarySettings};
-use crate::zone::{Name, ZoneSet, serial_gt};
 
 /// The maximum number of zones whose name servers are looked up concurrently.
 const MAX_LOOKUPS: usize = 64;
@@ -228,7 +228,7 @@ impl Notifier {
         for &server in servers {
             let members = node_status.members.iter().map(|member| member.gossip.ip());
             if settings.source_for(server).is_some() && !settings.is_own(server, members) {
-                self.note(zone, SocketAddr::new(server, crate::secondary::DNS_PORT), true);
+                self.note(zone, SocketAddr::new(server, grapevine_configuration::secondary::DNS_PORT), true);
             }
         }
     }
@@ -275,7 +275,7 @@ impl Notifier {
         let settings = self.settings.borrow().clone();
         let Some(first) = settings.source_for(recipient.secondary.ip()) else { return };
         // A secondary in one of the node's networks knows it by its address there.
-        let on_link = crate::host::source_for(recipient.secondary.ip()).filter(|source| source.is_on_link);
+        let on_link = grapevine_io::host::source_for(recipient.secondary.ip()).filter(|source| source.is_on_link);
         let source = on_link.map_or(first, |source| source.ip);
         let message = match &recipient.key {
             // `status` reports a missing key.

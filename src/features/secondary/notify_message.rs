@@ -5,15 +5,15 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use domain::base::ToName;
+use grapevine_dns::zone::{Name, Zone};
+use grapevine_io::host::simulation;
 use hickory_server::proto::op::{Header, Message, MessageType, OpCode, Query};
+use hickory_server::proto::rr as hickory;
+use hickory_server::proto::rr::RData;
 use hickory_server::proto::rr::rdata::SOA;
-use hickory_server::proto::rr::{self as hickory, RData};
 use hickory_server::proto::serialize::binary::BinDecodable;
 use tokio::net::UdpSocket;
 use tokio::time::timeout;
-
-use crate::host::simulation;
-use crate::zone::{Name, Zone};
 
 /// How long to wait for the answer. After that, the message is sent again.
 const ANSWER_TIME: Duration = Duration::from_secs(5);
@@ -87,10 +87,11 @@ pub(super) async fn exchange(source: IpAddr, secondary: SocketAddr, message: &[u
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::zone::{Rdata, Soa};
     use domain::base::Message;
     use domain::base::iana::{Opcode, Rtype};
+    use grapevine_dns::zone::{Rdata, Soa};
+
+    use super::*;
 
     #[test]
     fn a_message_names_the_zone_and_its_soa_and_only_its_answer_counts() {

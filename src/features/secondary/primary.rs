@@ -14,18 +14,18 @@ use domain::rdata::Soa as WireSoa;
 use domain::rdata::tsig::Time48;
 use domain::tsig::{ClientSequence, Key, ValidationError};
 use futures_util::future::join_all;
+use grapevine_configuration::access::TsigKey;
+use grapevine_configuration::update::read_record;
+use grapevine_control::cluster::Cluster;
+use grapevine_dns::zone::{Name, RecordType, Zone, serial_gt};
+use grapevine_io::host::{AnyStream, bound_source, connect, seen_by, unix_time};
+use grapevine_io::pace::next_poll;
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::incoming_zone::{IncomingError, IncomingZone, Received};
 use super::notify_message::{exchange, serial_in};
-use crate::access::TsigKey;
-use crate::cluster::Cluster;
-use crate::host::{AnyStream, bound_source, connect, seen_by, unix_time};
-use crate::pace::next_poll;
-use crate::update::read_record;
-use crate::zone::{Name, RecordType, Zone, serial_gt};
 
 /// The timeout for connecting to the primary, and for each message.
 const STEP_TIME: Duration = Duration::from_secs(15);

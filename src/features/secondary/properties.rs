@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use crate::api::ApiError;
-use crate::cluster::Cluster;
-use crate::cluster_state::ClusterSnapshot;
-use crate::replica::{Cause, ChangeKind, HistoryEntry, is_deleted};
-use crate::secondary::member_owner;
-use crate::system_tables::DeletedZone;
-use crate::zone::{Change, Name};
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::secondary::member_owner;
+use grapevine_configuration::system_tables::DeletedZone;
+use grapevine_control::api::ApiError;
+use grapevine_control::cluster::Cluster;
+use grapevine_dns::zone::{Change, Name};
+use grapevine_replication::{Cause, ChangeKind, HistoryEntry, is_deleted};
 
 /// How long before a deletion the removal that followed it can arrive. Zones replicate independently.
 const MAX_LEAD_MS: u64 = 60_000;

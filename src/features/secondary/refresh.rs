@@ -5,18 +5,21 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use grapevine_configuration::access::CredentialKind;
+use grapevine_configuration::member_zones::{
+    CatalogUpdate, catalog_defect, clashing_zones, is_still_followed, member_nodes,
+};
+use grapevine_configuration::secondary::MirroredZone;
+use grapevine_control::cluster::{Cluster, CommandFailed};
+use grapevine_dns::zone::{Name, Zone};
+use grapevine_io::audit::AuditJournal;
+use grapevine_io::metrics::Metrics;
+use grapevine_node::node::{Command, Part, Transaction};
+use grapevine_replication::{EditOrigin, EditSource, NoteKind, WholeSource};
+
 use super::catalogs::remove_deleted;
 use super::incoming_zone::{Received, SkippedRecords};
 use super::primary::{Primary, Timeouts};
-use crate::access::CredentialKind;
-use crate::audit::AuditJournal;
-use crate::cluster::{Cluster, CommandFailed};
-use crate::member_zones::{CatalogUpdate, catalog_defect, clashing_zones, is_still_followed, member_nodes};
-use crate::metrics::Metrics;
-use crate::node::{Command, Part, Transaction};
-use crate::replica::{EditOrigin, EditSource, NoteKind, WholeSource};
-use crate::secondary::MirroredZone;
-use crate::zone::{Name, Zone};
 
 /// Transfers zones from their primaries to this node.
 pub(super) struct Refresher {

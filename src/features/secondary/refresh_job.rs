@@ -17,6 +17,20 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::member_zones::{abandoned_zones, all_mirrored_zones, reassigned_members};
+use grapevine_configuration::secondary::{MirrorState, MirroredZone};
+use grapevine_control::cluster::jobs::{Job, Owner};
+use grapevine_control::cluster::{Cluster, CommandFailed};
+use grapevine_control::job_schedule::{Backoff, Limits};
+use grapevine_dns::rendezvous::choose_member;
+use grapevine_dns::zone::Name;
+use grapevine_io::audit::AuditJournal;
+use grapevine_io::host::unix_time;
+use grapevine_io::metrics::Metrics;
+use grapevine_io::serve::Notification;
+use grapevine_node::node::Command;
+use grapevine_replication::{EditSource, NoteKind};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout};
@@ -24,20 +38,6 @@ use tokio::time::{Instant, timeout};
 use super::incoming_zone::SkippedRecords;
 use super::primary::SKIP_TIME;
 use super::refresh::{RefreshError, Refreshed, Refresher, delete_members};
-use crate::audit::AuditJournal;
-use crate::cluster::jobs::{Job, Owner};
-use crate::cluster::{Cluster, CommandFailed};
-use crate::cluster_state::ClusterSnapshot;
-use crate::host::unix_time;
-use crate::jobs::{Backoff, Limits};
-use crate::member_zones::{abandoned_zones, all_mirrored_zones, reassigned_members};
-use crate::metrics::Metrics;
-use crate::node::Command;
-use crate::rendezvous::choose_member;
-use crate::replica::{EditSource, NoteKind};
-use crate::secondary::{MirrorState, MirroredZone};
-use crate::serve::Notification;
-use crate::zone::Name;
 
 /// The maximum number of concurrent transfers, in total and per primary. Primaries allow few: BIND allows 10 for all
 /// secondaries. An unresponsive primary leaves slots for the zones of others.

@@ -3,15 +3,16 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_configuration::secondary::{MirrorState, SecondarySettings};
+use grapevine_control::cluster::{Cluster, Component, Parts};
+use grapevine_control::transaction::Transactions;
+use grapevine_io::serve::Notification;
 use tokio::sync::{mpsc, watch};
 
-use crate::cluster::{Cluster, Component, Parts};
-use crate::features::alias::AliasFeature;
-use crate::secondary::{MirrorState, SecondarySettings};
-use crate::serve::Notification;
-use crate::transaction::Transactions;
+use crate::alias::AliasFeature;
 
-pub(crate) struct SecondaryFeature {
+/// Secondary zones and catalog zones.
+pub struct SecondaryFeature {
     pub(super) cluster: Cluster,
     pub(super) transactions: Arc<Transactions>,
     pub(super) aliases: Arc<AliasFeature>,
@@ -36,4 +37,4 @@ impl Component for SecondaryFeature {
 }
 
 /// The zones for which a primary has sent a NOTIFY.
-pub(crate) struct NotifiedZones(pub(crate) mpsc::Receiver<Notification>);
+pub struct NotifiedZones(pub mpsc::Receiver<Notification>);

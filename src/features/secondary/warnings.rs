@@ -3,13 +3,12 @@
 use std::collections::BTreeSet;
 
 use axum::http::StatusCode;
-
-use crate::api::ApiError;
-use crate::cluster_state::ClusterSnapshot;
-use crate::member_zones::{catalog_lookup, dependent_members};
-use crate::node::Part;
-use crate::transaction::{Diagnostic, Effect, WarningCode};
-use crate::zone::Name;
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::member_zones::{catalog_lookup, dependent_members};
+use grapevine_control::api::ApiError;
+use grapevine_control::transaction::{Diagnostic, Effect, WarningCode};
+use grapevine_dns::zone::Name;
+use grapevine_node::node::Part;
 
 /// The most warnings about one transaction.
 const MAX_WARNINGS: usize = 100;

@@ -1,7 +1,7 @@
 //! The messages about other machines that have a service address.
 
-use crate::cluster::{Notice, Problem};
-use crate::service_address::ServiceAddress;
+use grapevine_configuration::service_address::ServiceAddress;
+use grapevine_control::cluster::{Notice, Problem};
 
 /// A message with the remedy for each address conflict.
 pub(super) fn about_conflicts(address: &ServiceAddress) -> impl Iterator<Item = Notice> {

@@ -3,20 +3,23 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use grapevine_configuration::service_address::{Drain, Impairment};
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::{Admin, Reader};
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{Parts, Responders, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::feature::Feature;
+use grapevine_io::ports::publish;
+use grapevine_membership::report::{NodeDetails, NodeReport};
+use grapevine_node::inquiry::{
+    KeepAnnouncing, KeepAnnouncingFor, ServiceStates, SetDrained, StartDrain, ValidateAddresses,
+};
+
 use super::control::part::ServicePart;
 use super::state::ServiceAddressFeature;
 use super::{commands, control, handlers};
-use crate::admin::routes::{ApiRoute, on};
-use crate::api::Needs::{Admin, Reader};
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{Parts, Responders, Tasks};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::features::settings::SettingsFeature;
-use crate::inquiry::{KeepAnnouncing, KeepAnnouncingFor, ServiceStates, SetDrained, StartDrain, ValidateAddresses};
-use crate::ports::publish;
-use crate::report::{NodeDetails, NodeReport};
-use crate::service_address::{Drain, Impairment};
+use crate::settings::SettingsFeature;
 
 impl Feature for ServiceAddressFeature {
     fn routes() -> Vec<ApiRoute> {

@@ -9,21 +9,21 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use futures_util::future::join_all;
+use grapevine_configuration::service_address::{
+    Absence, AbsentNode, AddressHolder, Drain, NodeSession, OtherMachine, RouterState, ServiceAddress, ServiceReport,
+    absences,
+};
+use grapevine_control::api::api_request::{ApiRequest, get, post_body};
+use grapevine_control::api::{ApiError, read};
+use grapevine_control::cluster::{ClusterFacts, MemberReply, Notice, Problem, Refresh, others};
+use grapevine_failover::address_holder::{UnusableAddress, refusal};
+use grapevine_io::host::spawn_blocking;
+use grapevine_node::inquiry::{SetDrained, StartDrain, ValidateAddresses};
+use grapevine_node::node::{NodeStatus, REQUEST_TIMEOUT};
 use serde::{Deserialize, Serialize};
 
 use super::conflicts::about_conflicts;
 use super::state::{Ctx, ServiceAddressFeature};
-use crate::address_holder::{UnusableAddress, refusal};
-use crate::api::api_request::{ApiRequest, get, post_body};
-use crate::api::{ApiError, read};
-use crate::cluster::{ClusterFacts, MemberReply, Notice, Problem, Refresh, others};
-use crate::host::spawn_blocking;
-use crate::inquiry::{SetDrained, StartDrain, ValidateAddresses};
-use crate::node::{NodeStatus, REQUEST_TIMEOUT};
-use crate::service_address::{
-    Absence, AbsentNode, AddressHolder, Drain, NodeSession, OtherMachine, RouterState, ServiceAddress, ServiceReport,
-    absences,
-};
 
 /// How long a member may take to check new addresses, and the maximum number that it checks.
 const TRIAL_TIME: Duration = Duration::from_secs(3);
@@ -242,8 +242,9 @@ pub(crate) fn notices(addresses: &[ServiceAddress], is_drained: impl Fn(&str) ->
 
 #[cfg(test)]
 mod tests {
+    use grapevine_configuration::service_address::ServiceState;
+
     use super::*;
-    use crate::service_address::ServiceState;
 
     fn notices(addresses: &[ServiceAddress]) -> Vec<String> {
         super::notices(addresses, |_| false).into_iter().map(|notice| notice.text).collect()

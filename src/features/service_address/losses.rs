@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use futures_util::future::BoxFuture;
+use grapevine_configuration::service_address::{RouterState, ServicePlan, SiteLimit};
+use grapevine_configuration::settings::{ClusterSetting, strings};
+use grapevine_control::cluster::Refresh;
+use grapevine_membership::report::NodeReport;
 use ipnet::IpNet;
 
 use super::state::ServiceAddressFeature;
-use crate::cluster::Refresh;
-use crate::features::settings::{SERVICE, SettingValidator, addresses};
-use crate::report::NodeReport;
-use crate::service_address::{RouterState, ServicePlan, SiteLimit};
-use crate::settings::{ClusterSetting, strings};
+use crate::settings::{SERVICE, SettingValidator, addresses};
 
 /// The settings with the site limits and the covering prefixes.
 pub(super) const SITES: &str = "dns.service-sites";

@@ -1,6 +1,6 @@
 //! Service addresses: virtual IP failover, anycast and draining.
 //!
-//! `control` gathers the inputs for the decisions in [`crate::service_address`].
+//! `control` gathers the inputs for the decisions in [`grapevine_configuration::service_address`].
 
 pub(crate) mod commands;
 mod conflicts;
@@ -11,5 +11,5 @@ mod losses;
 mod state;
 
 pub(crate) use commands::service::{allow_service, has_service};
-pub(crate) use control::part::GossipPort;
-pub(crate) use state::ServiceAddressFeature;
+pub use control::part::GossipPort;
+pub use state::ServiceAddressFeature;

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_control::cluster::{Cluster, Component, Parts, Process, Reports};
+use grapevine_failover::address_holder::HolderState;
+use grapevine_failover::route_announcer::RouteState;
 
-use crate::address_holder::HolderState;
-use crate::cluster::{Cluster, Component, Parts, Process, Reports};
-use crate::route_announcer::RouteState;
-
-pub(crate) struct ServiceAddressFeature {
+/// Virtual IPs and anycast addresses.
+pub struct ServiceAddressFeature {
     pub(super) cluster: Cluster,
     pub(super) reports: Arc<Reports>,
     /// This node's virtual IPs and its condition.

@@ -9,6 +9,19 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
 use futures_util::future::join_all;
+use grapevine_configuration::cluster_state::EntryChange;
+use grapevine_configuration::encryption::HIDDEN;
+use grapevine_configuration::settings::{
+    ClusterSetting, ListEdit, RivalSettings, Setting, SettingChange, SettingLog, ValueSource, elements, list,
+};
+use grapevine_configuration::tables::OrderedSet;
+use grapevine_control::api::api_request::{ApiRequest, post_body};
+use grapevine_control::api::{ApiError, Caller, read};
+use grapevine_control::cluster::source_of;
+use grapevine_control::transaction::{Diagnostic, WarningCode};
+use grapevine_dns::zone::catalog_name;
+use grapevine_io::host::wall_ms;
+use grapevine_node::node::{Part, Transaction};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
@@ -16,19 +29,6 @@ use super::draft::{SettingDraft, unprocessable};
 use super::report::{SettingOnNode, describe, on_node};
 use super::state::{Ctx, SettingsFeature};
 use super::validation::check_level;
-use crate::api::api_request::{ApiRequest, post_body};
-use crate::api::{ApiError, Caller, read};
-use crate::cluster::source_of;
-use crate::cluster_state::EntryChange;
-use crate::encryption::HIDDEN;
-use crate::host::wall_ms;
-use crate::node::{Part, Transaction};
-use crate::settings::{
-    ClusterSetting, ListEdit, RivalSettings, Setting, SettingChange, SettingLog, ValueSource, elements, list,
-};
-use crate::tables::OrderedSet;
-use crate::transaction::{Diagnostic, WarningCode};
-use crate::zone::catalog_name;
 
 /// The setting whose new values are tested before they are stored.
 pub(crate) const SERVICE: &str = "dns.service";
@@ -119,7 +119,8 @@ pub(crate) struct CheckedSetting {
     pub(crate) losses: Vec<String>,
 }
 
-pub(crate) const CHANGE_SETTING: ApiRequest<ChangeSetting, ChangedSetting> =
+/// Changes a setting on all nodes.
+pub const CHANGE_SETTING: ApiRequest<ChangeSetting, ChangedSetting> =
     post_body("/v1/settings", "Change one setting on all nodes");
 
 pub(crate) async fn change(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<ChangedSetting>, ApiError> {

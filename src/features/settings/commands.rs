@@ -2,14 +2,15 @@
 
 use std::fmt::Write;
 
+use grapevine_configuration::encryption::without_secrets;
+use grapevine_configuration::settings::ClusterSetting;
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ShowArgs, ago, ask, warn};
+use grapevine_control::client::ControlClient;
+use grapevine_control::config::{is_setting, unknown_setting};
+use grapevine_io::host::wall_ms;
+
 use super::change::{CHANGE_SETTING, ChangeSetting, ChangedSetting, UNDO_SETTING, UndoSetting};
 use super::report::{SETTINGS, SETTINGS_LOG, SettingOnNode, SettingReport, SettingsReport};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ShowArgs, ago, ask, warn};
-use crate::client::ControlClient;
-use crate::config::{is_setting, unknown_setting};
-use crate::encryption::without_secrets;
-use crate::host::wall_ms;
-use crate::settings::ClusterSetting;
 
 /// Lists and changes the cluster-wide settings; the default verb is `list`
 #[derive(clap::Args, Debug)]
@@ -161,7 +162,7 @@ impl ChangeArgs {
 }
 
 /// Changes a setting, and prints the warnings.
-pub(crate) fn change_as(client: &ControlClient, request: &ChangeSetting) -> Result<ChangedSetting, CommandFailure> {
+pub fn change_as(client: &ControlClient, request: &ChangeSetting) -> Result<ChangedSetting, CommandFailure> {
     let request = ChangeSetting { accept_loss: client.has_consent(), ..request.clone() };
     let made = ask(client.send(CHANGE_SETTING.with(&request)))?;
     made.warnings.iter().for_each(warn);

@@ -1,12 +1,12 @@
 //! The new value of a setting while one request changes it, any number of times. It is validated and stored once.
 
 use axum::http::StatusCode;
+use grapevine_configuration::settings::{NodeSetting, ValueSource, elements, list};
+use grapevine_configuration::tables::OrderedSet;
+use grapevine_control::api::ApiError;
 
 use super::change::ChangeSetting;
 use super::state::SettingsFeature;
-use crate::api::ApiError;
-use crate::settings::{NodeSetting, ValueSource, elements, list};
-use crate::tables::OrderedSet;
 
 /// A requested value of a setting, with the values that it is based on. Concurrent changes by others are then neither
 /// undone nor mistaken for a loss.

@@ -2,20 +2,22 @@
 
 use std::sync::Arc;
 
+use grapevine_configuration::settings::ValueSource;
+use grapevine_control::admin::ConsoleFile;
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::{Admin, PolicyReader};
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{Parts, Reports, Responders, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::console_file;
+use grapevine_control::feature::Feature;
+use grapevine_control::transaction::{Diagnostic, Effect, WarningCode};
+use grapevine_membership::report::{NodeDetails, NodeReport};
+use grapevine_node::inquiry::UsedSettings;
+
 use super::hidden_routes::newly_hidden_routes;
 use super::state::SettingsFeature;
 use super::{change, commands, report};
-use crate::admin::routes::{ApiRoute, on};
-use crate::admin::{ConsoleFile, console_file};
-use crate::api::Needs::{Admin, PolicyReader};
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{Parts, Reports, Responders, Tasks};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::inquiry::UsedSettings;
-use crate::report::{NodeDetails, NodeReport};
-use crate::settings::ValueSource;
-use crate::transaction::{Diagnostic, Effect, WarningCode};
 
 impl Feature for SettingsFeature {
     fn routes() -> Vec<ApiRoute> {

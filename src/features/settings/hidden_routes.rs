@@ -3,12 +3,12 @@
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
-use crate::cluster_state::ClusterSnapshot;
-use crate::net::{network, reverse_zones, unmapped};
-use crate::observation::OwnName;
-use crate::settings::strings;
-use crate::transaction::Effect;
-use crate::zone::{Change, Name, RecordType};
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::settings::strings;
+use grapevine_control::transaction::Effect;
+use grapevine_dns::net::{network, reverse_zones, unmapped};
+use grapevine_dns::observation::OwnName;
+use grapevine_dns::zone::{Change, Name, RecordType};
 
 /// The most warnings about routes at a time.
 const MAX_WARNINGS: usize = 10;

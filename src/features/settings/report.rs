@@ -5,17 +5,17 @@ use std::net::IpAddr;
 
 use axum::Json;
 use axum::extract::State;
+use grapevine_configuration::encryption::without_secrets;
+use grapevine_configuration::settings::{ClusterSetting, NodeSetting, ValueSource, strings};
+use grapevine_control::api::Caller;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::cluster::{Answers, ClusterFacts};
+use grapevine_node::inquiry::UsedSettings;
+use grapevine_node::node::NodeStatus;
 use serde::{Deserialize, Serialize};
 
 use super::state::{Ctx, SettingsFeature};
 use super::without_effect::CHECKED_KEYS;
-use crate::api::Caller;
-use crate::api::api_request::{ApiRequest, get};
-use crate::cluster::{Answers, ClusterFacts};
-use crate::encryption::without_secrets;
-use crate::inquiry::UsedSettings;
-use crate::node::NodeStatus;
-use crate::settings::{ClusterSetting, NodeSetting, ValueSource, strings};
 
 /// The settings of the cluster.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -60,7 +60,8 @@ pub struct SettingOnNode {
 /// The settings of each node that are not defaults.
 type ByNode = BTreeMap<String, Vec<NodeSetting>>;
 
-pub(crate) const SETTINGS: ApiRequest<(), SettingsReport> =
+/// Lists the settings.
+pub const SETTINGS: ApiRequest<(), SettingsReport> =
     get("/v1/settings", "The settings of the cluster, and the nodes that use other values");
 
 pub(crate) async fn settings(State(shared): Ctx, caller: Caller) -> Json<SettingsReport> {
@@ -87,7 +88,8 @@ pub(crate) async fn settings(State(shared): Ctx, caller: Caller) -> Json<Setting
     Json(SettingsReport { settings: known.into_iter().chain(later).map(report).collect(), silent })
 }
 
-pub(crate) const SETTINGS_LOG: ApiRequest<(), Vec<ClusterSetting>> =
+/// Lists the last changes of settings.
+pub const SETTINGS_LOG: ApiRequest<(), Vec<ClusterSetting>> =
     get("/v1/settings/log", "The changes of the cluster's settings, the newest first");
 
 pub(crate) async fn log(State(shared): Ctx, caller: Caller) -> Json<Vec<ClusterSetting>> {

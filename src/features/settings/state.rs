@@ -4,15 +4,15 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use axum::extract::State;
 use futures_util::future::BoxFuture;
+use grapevine_configuration::settings::{CheckedValue, ClusterSetting, NodeSetting};
+use grapevine_control::cluster::{Cluster, Component, Parts, ServedZones};
+use grapevine_control::config::SettingError;
+use grapevine_control::transaction::{Transactions, UrlSealer};
+use grapevine_io::resolver::{ResolverSettings, ResolverSlot};
 use tokio::sync::{Mutex, watch};
 
-use crate::cluster::{Cluster, Component, Parts, ServedZones};
-use crate::config::SettingError;
-use crate::resolver::{ResolverSettings, ResolverSlot};
-use crate::settings::{CheckedValue, ClusterSetting, NodeSetting};
-use crate::transaction::{Transactions, UrlSealer};
-
-pub(crate) struct SettingsFeature {
+/// The cluster's settings.
+pub struct SettingsFeature {
     pub(super) cluster: Cluster,
     pub(super) served: ServedZones,
     pub(super) transactions: Arc<Transactions>,

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use grapevine_configuration::dnssec::SigningKeys;
+use grapevine_configuration::encryption::without_secrets;
+use grapevine_configuration::local::LocalStatement;
+use grapevine_configuration::policy::Subscription;
+use grapevine_configuration::secondary::MirroredZone;
+use grapevine_configuration::settings::{RivalSettings, Setting, SettingChange, SettingHead, SettingLog};
+use grapevine_configuration::tables::{Kind, Role, RowId, Tables, Trouble};
+use grapevine_configuration::users::User;
+use grapevine_control::api::{Caller, Needs};
 use serde::{Deserialize, Serialize};
 
 use super::state::SettingsFeature;
-use crate::api::{Caller, Needs};
-use crate::dnssec::SigningKeys;
-use crate::encryption::without_secrets;
-use crate::local::LocalStatement;
-use crate::policy::Subscription;
-use crate::secondary::MirroredZone;
-use crate::settings::{RivalSettings, Setting, SettingChange, SettingHead, SettingLog};
-use crate::tables::{Kind, Role, RowId, Tables, Trouble};
-use crate::users::User;
 
 /// Concurrent changes of the cluster's configuration that disagree.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use axum::http::StatusCode;
+use grapevine_configuration::settings::ClusterSetting;
+use grapevine_configuration::system_tables::LEVEL;
+use grapevine_control::api::ApiError;
 use tokio::time::timeout;
 
 use super::state::SettingsFeature;
-use crate::api::ApiError;
-use crate::features::resolver::{dns64_remarks, stripping_warnings, unvalidated_remarks};
-use crate::settings::ClusterSetting;
-use crate::system_tables::LEVEL;
+use crate::resolver::{dns64_remarks, stripping_warnings, unvalidated_remarks};
 
 const VALIDATE: &str = "resolver.validate";
 /// The settings that decide which upstreams are validated.

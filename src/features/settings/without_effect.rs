@@ -3,15 +3,16 @@
 use std::collections::{BTreeSet, HashSet};
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::policy::GroupMember;
+use grapevine_configuration::secondary::SecondaryAddress;
+use grapevine_configuration::settings::{ClusterSetting, strings};
+use grapevine_dns::net::{network, unmapped};
+use grapevine_io::resolver::{ResolverSettings, silent_upstreams};
+
 use super::hidden_routes::hidden_routes;
 use super::state::SettingsFeature;
-use crate::cluster_state::ClusterSnapshot;
-use crate::features::local::signed_device_domain;
-use crate::net::{network, unmapped};
-use crate::policy::GroupMember;
-use crate::resolver::{ResolverSettings, silent_upstreams};
-use crate::secondary::SecondaryAddress;
-use crate::settings::{ClusterSetting, strings};
+use crate::local::signed_device_domain;
 
 /// The settings that the status checks. Other features report `devices.domain` and `queries.ignore-clients`.
 pub(super) const CHECKED_KEYS: [&str; 5] =

@@ -11,22 +11,22 @@ use axum::http::header;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
 use futures_util::{StreamExt, stream};
+use grapevine_configuration::policy::{group_of, list_of};
+use grapevine_control::api::{ApiError, Caller};
+use grapevine_control::cluster::{Overview, Refresh, shown_held};
+use grapevine_io::host::wall_ms;
+use grapevine_membership::report::HeldOn;
+use grapevine_membership::swim::MemberEvent;
+use grapevine_node::node::{MemberStatus, Node, ZoneStatus};
+use grapevine_replication::{ChangeKind, HistoryEntry};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::overview::is_own_zone;
 use super::state::{CachedStatusJson, Ctx, StatusFeature};
-use crate::api::{ApiError, Caller};
-use crate::cluster::{Overview, Refresh, shown_held};
-use crate::features::blocking::PauseReport;
-use crate::features::history::{UndoneChanges, ZoneChange};
-use crate::host::wall_ms;
-use crate::membership::MemberEvent;
-use crate::node::{MemberStatus, Node, ZoneStatus};
-use crate::policy::{group_of, list_of};
-use crate::replica::{ChangeKind, HistoryEntry};
-use crate::report::HeldOn;
+use crate::blocking::PauseReport;
+use crate::history::{UndoneChanges, ZoneChange};
 
 /// The minimum interval between two snapshots.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -195,7 +195,7 @@ impl StatusFeature {
     /// Changes as a client may see them.
     fn shown_changes(&self, caller: &Caller, changes: Vec<ZoneChange>) -> Vec<ZoneChange> {
         let zones = self.cluster.zones.load();
-        let shown = |it: ZoneChange| ZoneChange { entry: it.entry.shown_to(&caller, &zones, &it.origin), ..it };
+        let shown = |it: ZoneChange| ZoneChange { entry: it.entry.shown_to(caller, &zones, &it.origin), ..it };
         changes.into_iter().filter(|change| caller.may_list(&zones, &change.origin)).map(shown).collect()
     }
 

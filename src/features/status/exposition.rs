@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
 
-use crate::cluster::{Gauge, LagReport, Status, Total, label};
-use crate::dnssec::SigningPlan;
-use crate::features::members::word;
-use crate::membership::MemberState;
-use crate::metrics::{AnswerCounts, Metrics};
-use crate::node::ZoneStatus;
-use crate::resolution::{ResolverReport, UpstreamReport};
-use crate::service_address::NodeSession;
-use crate::zone::Name;
+use grapevine_answering::resolution::{ResolverReport, UpstreamReport};
+use grapevine_configuration::dnssec::SigningPlan;
+use grapevine_configuration::service_address::NodeSession;
+use grapevine_control::cluster::{Gauge, LagReport, Status, Total, label};
+use grapevine_dns::zone::Name;
+use grapevine_io::metrics::{AnswerCounts, Metrics};
+use grapevine_membership::swim::MemberState;
+use grapevine_node::node::ZoneStatus;
+
+use crate::members::word;
 
 /// A per-zone gauge: name, help, value and total.
 type ZoneGauge = (&'static str, &'static str, fn(&ZoneStatus) -> u64, Option<Total>);

@@ -2,18 +2,20 @@
 
 use std::time::Duration;
 
+use grapevine_control::admin::ConsoleFile;
+use grapevine_control::admin::routes::{ApiRoute, get, on};
+use grapevine_control::api::Needs::{Monitor, Nobody, Reader};
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::STATUS;
+use grapevine_control::console_file;
+use grapevine_control::feature::Feature;
+use grapevine_io::host::unix_time;
+use grapevine_io::{certificate, late_address};
+use grapevine_membership::report::{NodeDetails, NodeReport};
+
 use super::state::StatusFeature;
 use super::{commands, events, handlers};
-use crate::admin::routes::{ApiRoute, get, on};
-use crate::admin::{ConsoleFile, console_file};
-use crate::api::Needs::{Monitor, Nobody, Reader};
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::STATUS;
-use crate::features::Feature;
-use crate::features::history::CHANGES;
-use crate::host::unix_time;
-use crate::report::{NodeDetails, NodeReport};
-use crate::{certificate, late_address};
+use crate::history::CHANGES;
 
 /// A certificate that is valid for less time than this is reported. Programs such as certbot renew it 30 days before.
 const CERTIFICATE_TIME: Duration = Duration::from_hours(14 * 24);

@@ -6,17 +6,17 @@ use axum::Json;
 use axum::extract::{Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use grapevine_control::api::Caller;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::cluster::{Gauge, Overview, Refresh, Status, others, shown_held};
+use grapevine_dns::zone::Name;
+use grapevine_membership::readiness::ReadinessState;
+use grapevine_membership::report::{HeldFile, HeldOn};
 use serde::{Deserialize, Serialize};
 
 use super::exposition::{self, Names};
 use super::overview::{is_own_zone, summary_without_zones};
 use super::state::{Ctx, StatusFeature};
-use crate::api::Caller;
-use crate::api::api_request::{ApiRequest, get};
-use crate::cluster::{Gauge, Overview, Refresh, Status, others, shown_held};
-use crate::readiness::ReadinessState;
-use crate::report::{HeldFile, HeldOn};
-use crate::zone::Name;
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(crate) struct StatusQuery {

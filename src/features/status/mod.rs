@@ -8,4 +8,4 @@ pub(crate) mod handlers;
 mod overview;
 mod state;
 
-pub(crate) use state::StatusFeature;
+pub use state::StatusFeature;

@@ -2,22 +2,23 @@
 
 use std::collections::BTreeMap;
 
-use super::state::StatusFeature;
-use crate::api::Caller;
-use crate::blocking::pause_text;
-use crate::cluster::{
+use grapevine_configuration::blocking::pause_text;
+use grapevine_configuration::cluster_state::{ClusterSnapshot, ZoneKind, ZoneOperation};
+use grapevine_control::api::Caller;
+use grapevine_control::cluster::{
     Audience, ClusterFacts, HealthReport, Lag, LagReport, Notice, Overview, Problem, Status, differing, others,
 };
-use crate::cluster_state::{ClusterSnapshot, ZoneKind, ZoneOperation};
-use crate::features::alias::all_remarks;
-use crate::features::resolver::notices::merge_resolution_failures;
-use crate::features::resolver::{dns64_remarks, unvalidated_remarks};
-use crate::features::service_address::handlers;
-use crate::host::wall_ms;
-use crate::membership::MemberState;
-use crate::node::{MemberStatus, NodeStatus, ZoneStatus};
-use crate::text::{plural, span};
-use crate::zone::Name;
+use grapevine_dns::text::{plural, span};
+use grapevine_dns::zone::Name;
+use grapevine_io::host::wall_ms;
+use grapevine_membership::swim::MemberState;
+use grapevine_node::node::{MemberStatus, NodeStatus, ZoneStatus};
+
+use super::state::StatusFeature;
+use crate::alias::all_remarks;
+use crate::resolver::notices::merge_resolution_failures;
+use crate::resolver::{dns64_remarks, unvalidated_remarks};
+use crate::service_address::handlers;
 
 /// The summary for a caller that may not know which zone a member lacks edits of.
 const A_ZONE_DIFFERS: &str = "a zone differs between the nodes";
@@ -341,7 +342,7 @@ mod tests {
             problems: Vec::new(),
             warnings: Vec::new(),
             disk_fault: None,
-            level: crate::system_tables::LEVEL,
+            level: grapevine_configuration::system_tables::LEVEL,
             health_score: 0,
             at_ms: 65_000,
             members: states.iter().enumerate().map(member).collect(),
@@ -366,7 +367,7 @@ mod tests {
         assert_eq!(say(&[Alive, Alive, Down], 2, &all, None), "2 of 3 nodes serve the same 2 zones; ns3 is down");
         let mut with_lists = node_status(&[Alive], 3);
         with_lists.zones[0].origin = "ads.list.".parse().expect("a name");
-        with_lists.zones[1].origin = crate::policy::policy_zone();
+        with_lists.zones[1].origin = grapevine_configuration::policy::policy_zone();
         assert_eq!(summary(&ClusterSnapshot::default(), &with_lists, &health(&["ns1"]), None), "1 node serves 1 zone");
         let some = health(&["ns1"]);
         let silent = "1 of 3 nodes serve the same 2 zones; ns2 and 1 more are down or do not answer";

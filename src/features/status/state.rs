@@ -4,23 +4,24 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
+use grapevine_control::api::Caller;
+use grapevine_control::cluster::{Cluster, Component, Parts, Process, Reports};
+use grapevine_io::host::wall_ms;
+use grapevine_io::metrics::Metrics;
+use grapevine_io::ports::FilesHandle;
+use grapevine_io::resolver::ResolverSlot;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::api::Caller;
-use crate::cluster::{Cluster, Component, Parts, Process, Reports};
-use crate::features::dnssec::DnssecFeature;
-use crate::features::history::HistoryFeature;
-use crate::features::secondary::SecondaryFeature;
-use crate::features::service_address::ServiceAddressFeature;
-use crate::features::settings::SettingsFeature;
-use crate::host::wall_ms;
-use crate::metrics::Metrics;
-use crate::ports::FilesHandle;
-use crate::resolver::ResolverSlot;
+use crate::dnssec::DnssecFeature;
+use crate::history::HistoryFeature;
+use crate::secondary::SecondaryFeature;
+use crate::service_address::ServiceAddressFeature;
+use crate::settings::SettingsFeature;
 
-pub(crate) struct StatusFeature {
+/// The status, the metrics and the console's events.
+pub struct StatusFeature {
     pub(super) cluster: Cluster,
     pub(super) files: FilesHandle,
     pub(super) metrics: Arc<Metrics>,

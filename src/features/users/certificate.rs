@@ -5,13 +5,13 @@ use std::net::IpAddr;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use grapevine_control::api::ApiError;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_io::netlink;
+use grapevine_node::inquiry::ConsoleHostNames;
 
 use super::state::{Ctx, UsersFeature};
-use crate::api::ApiError;
-use crate::api::api_request::{ApiRequest, get};
-use crate::features::settings::{SERVICE, addresses};
-use crate::inquiry::ConsoleHostNames;
-use crate::netlink;
+use crate::settings::{SERVICE, addresses};
 
 pub(crate) const CERTIFICATE: ApiRequest<(), String> =
     get("/v1/certificate", "The CA that signs the certificates of nodes without their own, in PEM");

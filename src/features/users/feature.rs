@@ -1,15 +1,17 @@
 //! Registers users, tokens and sessions.
 
+use grapevine_control::admin::ConsoleFile;
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::{Admin, Nobody};
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::Responders;
+use grapevine_control::console_file;
+use grapevine_control::feature::Feature;
+use grapevine_io::host::wall_ms;
+use grapevine_node::inquiry::{ConsoleHostNames, LoginFailures};
+
 use super::state::UsersFeature;
 use super::{certificate, commands, handlers, session, token};
-use crate::admin::routes::{ApiRoute, on};
-use crate::admin::{ConsoleFile, console_file};
-use crate::api::Needs::{Admin, Nobody};
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::Responders;
-use crate::features::Feature;
-use crate::host::wall_ms;
-use crate::inquiry::{ConsoleHostNames, LoginFailures};
 
 impl Feature for UsersFeature {
     fn routes() -> Vec<ApiRoute> {

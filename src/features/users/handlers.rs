@@ -4,19 +4,19 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
+use grapevine_configuration::access::{CredentialKind, Removal};
+use grapevine_configuration::cluster_state::EntryChange;
+use grapevine_configuration::tables::{Kind, Row, RowChange, Trouble};
+use grapevine_configuration::users::{ScopeError, User, UserScope};
+use grapevine_control::api::api_request::{ApiRequest, get, post_body};
+use grapevine_control::api::{ApiError, Caller, read};
+use grapevine_control::transaction::Confirmation;
+use grapevine_io::host::spawn_blocking;
 use serde::{Deserialize, Serialize};
 
 use super::password::{hash_password, hash_within_limits};
 use super::state::{Ctx, UsersFeature};
-use crate::access::{CredentialKind, Removal};
-use crate::api::api_request::{ApiRequest, get, post_body};
-use crate::api::{ApiError, Caller, read};
-use crate::cluster_state::EntryChange;
-use crate::features::access::{LastUse, MadeBy, SilentMember};
-use crate::host::spawn_blocking;
-use crate::tables::{Kind, Row, RowChange, Trouble};
-use crate::transaction::Confirmation;
-use crate::users::{ScopeError, User, UserScope};
+use crate::access::{LastUse, MadeBy, SilentMember};
 
 /// A user who may log in.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -78,7 +78,8 @@ pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<UserReport>> {
     Json(users)
 }
 
-pub(crate) const ADD_USER: ApiRequest<SetUser, ()> = post_body("/v1/people", "Add a user who logs in with a password");
+/// Adds a user.
+pub const ADD_USER: ApiRequest<SetUser, ()> = post_body("/v1/people", "Add a user who logs in with a password");
 
 pub(crate) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<()>, ApiError> {
     shared.set_user(read(&body)?, true, &caller).await.map(|_| Json(()))

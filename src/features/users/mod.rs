@@ -11,9 +11,9 @@ pub(crate) mod token;
 
 pub(crate) use commands::password::ask_new_hash;
 pub(crate) use commands::user::page_url;
-pub(crate) use handlers::ADD_USER;
+pub use handlers::ADD_USER;
 pub use handlers::{SetUser, UserReport};
 pub use password::hash_password;
 pub use session::{LogIn, NewPassword, SessionReport};
-pub(crate) use state::UsersFeature;
+pub use state::UsersFeature;
 pub use token::{AddToken, TokenReport};

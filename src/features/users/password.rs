@@ -2,8 +2,7 @@
 //! for servers.
 
 use argon2::{Argon2, PasswordHash, PasswordHasher, PasswordVerifier};
-
-use crate::host::random;
+use grapevine_io::host::random;
 
 /// The minimum password length, as NIST SP 800-63B recommends.
 const SHORTEST: usize = 8;

@@ -7,21 +7,21 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use grapevine_configuration::access::{CredentialKind, RefusalReason};
+use grapevine_configuration::cluster_state::EntryChange;
+use grapevine_configuration::users::{FailedLogins, User};
+use grapevine_control::admin::Sessions;
+use grapevine_control::api::api_request::{ApiRequest, get, post, post_body};
+use grapevine_control::api::{ApiError, Caller, Needs, read};
+use grapevine_control::transaction::Confirmation;
+use grapevine_dns::zone::Name;
+use grapevine_io::audit::RefusedClient;
+use grapevine_io::host::{spawn_blocking, wall_ms};
+use grapevine_node::inquiry::LoginFailures;
 use serde::{Deserialize, Serialize};
 
 use super::password::{hash_password, is_right};
 use super::state::{Ctx, UsersFeature};
-use crate::access::{CredentialKind, RefusalReason};
-use crate::admin::Sessions;
-use crate::api::api_request::{ApiRequest, get, post, post_body};
-use crate::api::{ApiError, Caller, Needs, read};
-use crate::audit::RefusedClient;
-use crate::cluster_state::EntryChange;
-use crate::host::{spawn_blocking, wall_ms};
-use crate::inquiry::LoginFailures;
-use crate::transaction::Confirmation;
-use crate::users::{FailedLogins, User};
-use crate::zone::Name;
 
 /// How long other members may take to report their failed logins. An unresponsive member must not block logins.
 const ASK_TIME: Duration = Duration::from_millis(500);

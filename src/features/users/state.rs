@@ -3,15 +3,16 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_control::admin::{Assets, Logins, WebCertificates};
+use grapevine_control::cluster::{Cluster, ClusterKeys, Component, Parts, Process};
+use grapevine_control::transaction::Transactions;
+use grapevine_io::audit::AuditJournal;
 
-use crate::admin::{Assets, Logins, WebCertificates};
-use crate::audit::AuditJournal;
-use crate::cluster::{Cluster, ClusterKeys, Component, Parts, Process};
-use crate::features::access::AccessFeature;
-use crate::features::settings::SharedSettings;
-use crate::transaction::Transactions;
+use crate::access::AccessFeature;
+use crate::settings::SharedSettings;
 
-pub(crate) struct UsersFeature {
+/// Users and their sessions.
+pub struct UsersFeature {
     pub(super) cluster: Cluster,
     pub(super) transactions: Arc<Transactions>,
     pub(super) assets: Arc<Assets>,

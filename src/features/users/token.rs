@@ -5,17 +5,17 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
 use data_encoding::BASE64URL_NOPAD;
+use grapevine_configuration::access::CredentialKind;
+use grapevine_configuration::tables::{Row, RowChange};
+use grapevine_configuration::users::{Token, TokenScope};
+use grapevine_control::api::api_request::{ApiRequest, get, post_body};
+use grapevine_control::api::{ApiError, Caller, read};
+use grapevine_control::transaction::Confirmation;
+use grapevine_io::host::random;
 use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
-use crate::access::CredentialKind;
-use crate::api::api_request::{ApiRequest, get, post_body};
-use crate::api::{ApiError, Caller, read};
-use crate::features::access::{LastUse, MadeBy, SilentMember};
-use crate::host::random;
-use crate::tables::{Row, RowChange};
-use crate::transaction::Confirmation;
-use crate::users::{Token, TokenScope};
+use crate::access::{LastUse, MadeBy, SilentMember};
 
 /// Every token begins with this, so that scanners find tokens that were published by mistake.
 const PREFIX: &str = "grapevine_";

@@ -2,13 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use grapevine_control::cli::{
+    CommandFailure, Exit, OutputArgs, TextTable, ask, change_set, print, print_json, print_set, warn,
+};
+use grapevine_control::client::{ClientError, ControlClient};
+use grapevine_control::cluster::ZONES;
+use grapevine_dns::text::plural;
+use grapevine_dns::zone::ViewName;
+use grapevine_node::node::WaitFor;
+
 use super::handlers::{LIST_VIEWS, ViewReport, ViewRequest, ViewVerb};
-use crate::cli::{CommandFailure, Exit, OutputArgs, TextTable, ask, change_set, print, print_json, print_set, warn};
-use crate::client::{ClientError, ControlClient};
-use crate::cluster::ZONES;
-use crate::node::WaitFor;
-use crate::text::plural;
-use crate::zone::ViewName;
 
 /// The most networks of a view in the list.
 const LISTED_NETWORKS: usize = 4;

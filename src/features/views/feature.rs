@@ -3,22 +3,23 @@
 use std::sync::Arc;
 
 use axum::http::StatusCode;
+use grapevine_configuration::cluster_state::EntryChange;
+use grapevine_configuration::view::check_whole_base;
+use grapevine_control::admin::ConsoleFile;
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::PolicyReader;
+use grapevine_control::api::{ApiError, Remedy};
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{ClusterFacts, Notice, Parts, Status, Tasks};
+use grapevine_control::config::Config;
+use grapevine_control::console_file;
+use grapevine_control::feature::Feature;
+use grapevine_control::transaction::{Diagnostic, Effect};
+use grapevine_node::node::Part;
 
 use super::negative_ttl::NegativeTtlJob;
 use super::state::ViewsFeature;
 use super::{commands, handlers};
-use crate::admin::routes::{ApiRoute, on};
-use crate::admin::{ConsoleFile, console_file};
-use crate::api::Needs::PolicyReader;
-use crate::api::{ApiError, Remedy};
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notice, Parts, Status, Tasks};
-use crate::cluster_state::EntryChange;
-use crate::config::Config;
-use crate::features::Feature;
-use crate::node::Part;
-use crate::transaction::{Diagnostic, Effect};
-use crate::view::check_whole_base;
 
 impl Feature for ViewsFeature {
     fn routes() -> Vec<ApiRoute> {

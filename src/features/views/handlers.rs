@@ -6,20 +6,20 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use grapevine_configuration::cluster_state::EntryChange;
+use grapevine_configuration::view::{View, ViewEdit};
+use grapevine_control::api::ApiError;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::cluster::blocking;
+use grapevine_control::transaction::{Diagnostic, WarningCode};
+use grapevine_dns::net::network;
+use grapevine_dns::zone::{Name, ViewName};
+use grapevine_node::node::Part;
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
 use super::state::ViewsFeature;
-use crate::api::ApiError;
-use crate::api::api_request::{ApiRequest, get};
-use crate::cluster::blocking;
-use crate::cluster_state::EntryChange;
-use crate::features::local::local_names;
-use crate::net::network;
-use crate::node::Part;
-use crate::transaction::{Diagnostic, WarningCode};
-use crate::view::{View, ViewEdit};
-use crate::zone::{Name, ViewName};
+use crate::local::local_names;
 
 /// A change of a view.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]

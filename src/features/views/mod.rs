@@ -1,4 +1,4 @@
-//! Views (split horizon). [`crate::view`] has their logic, and the commands for zones edit their records.
+//! Views (split horizon). [`grapevine_configuration::view`] has their logic, and the commands for zones edit their records.
 
 mod commands;
 mod feature;
@@ -9,4 +9,4 @@ mod warnings;
 
 pub(crate) use commands::known_views;
 pub use handlers::{ViewRequest, ViewVerb};
-pub(crate) use state::ViewsFeature;
+pub use state::ViewsFeature;

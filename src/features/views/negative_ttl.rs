@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::cluster::jobs::{Job, Owner};
-use crate::cluster::{Cluster, CommandFailed};
-use crate::cluster_state::ClusterSnapshot;
-use crate::dnssec::Signer;
-use crate::view::negative_ttl_changes;
-use crate::zone::{Change, Name, ZoneSet};
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::dnssec::Signer;
+use grapevine_configuration::view::negative_ttl_changes;
+use grapevine_control::cluster::jobs::{Job, Owner};
+use grapevine_control::cluster::{Cluster, CommandFailed};
+use grapevine_dns::zone::{Change, Name, ZoneSet};
 
 /// The pause after a run. Its key normally disappears before that.
 const PAUSE: Duration = Duration::from_secs(1);

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use crate::cluster::{Cluster, Component, Parts, ServedZones};
-use crate::zone::{Name, Zone};
+use grapevine_control::cluster::{Cluster, Component, Parts, ServedZones};
+use grapevine_dns::zone::{Name, Zone};
 
-pub(crate) struct ViewsFeature {
+/// Views.
+pub struct ViewsFeature {
     pub(super) cluster: Cluster,
     pub(super) served: ServedZones,
 }

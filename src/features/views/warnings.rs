@@ -3,19 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::state::ViewsFeature;
-use crate::api::Remedy;
-use crate::cluster::{Notice, Problem};
-use crate::cluster_state::ClusterSnapshot;
-use crate::features::local::local_names;
-use crate::local::has_addresses;
-use crate::master::{RecordWarning, record_warnings};
-use crate::node::Part;
-use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
-use crate::view::{ViewRefusal, fallen_serials, overlay_obstacle, preview};
-use crate::zone::{
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::local::has_addresses;
+use grapevine_configuration::view::{ViewRefusal, fallen_serials, overlay_obstacle, preview};
+use grapevine_control::api::Remedy;
+use grapevine_control::cluster::{Notice, Problem};
+use grapevine_control::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
+use grapevine_dns::master::{RecordWarning, record_warnings};
+use grapevine_dns::zone::{
     ADDRESS_FAMILY, Change, Name, NameEntry, Record, RecordType, ViewName, Zone, ZoneSet, is_wire_occluded,
 };
+use grapevine_node::node::Part;
+
+use super::state::ViewsFeature;
+use crate::local::local_names;
 
 /// The most warnings of one kind.
 const MAX_WARNINGS: usize = 10;

@@ -4,12 +4,12 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use grapevine_control::api::api_request::{ApiRequest, post_body};
+use grapevine_control::api::{ApiError, Caller, parse_origin, read};
 use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
-use crate::api::api_request::{ApiRequest, post_body};
-use crate::api::{ApiError, Caller, parse_origin, read};
-use crate::features::secondary::Adopted;
+use crate::secondary::Adopted;
 
 /// The options for adopting a zone.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]

@@ -5,17 +5,17 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
+use grapevine_control::api::api_request::{ApiRequest, post};
+use grapevine_control::api::{ApiCall, ApiError, Caller, NEEDS_CONFIRMATION, parse_origin};
+use grapevine_control::cluster::{Answers, DecisionReport, others};
+use grapevine_control::transaction::ALL_MEMBERS;
+use grapevine_dns::zone::{Name, catalog_name};
+use grapevine_membership::report::Decision;
+use grapevine_node::inquiry::{ApproveFile, DecisionOutcome, ListHeldFiles, RejectFile};
+use grapevine_node::node::{NodeStatus, REQUEST_TIMEOUT};
 use serde::Deserialize;
 
 use super::state::{Ctx, ZonesFeature};
-use crate::api::api_request::{ApiRequest, post};
-use crate::api::{ApiCall, ApiError, Caller, NEEDS_CONFIRMATION, parse_origin};
-use crate::cluster::{Answers, DecisionReport, others};
-use crate::inquiry::{ApproveFile, DecisionOutcome, ListHeldFiles, RejectFile};
-use crate::node::{NodeStatus, REQUEST_TIMEOUT};
-use crate::report::Decision;
-use crate::transaction::ALL_MEMBERS;
-use crate::zone::{Name, catalog_name};
 
 /// The query of a decision.
 #[derive(Debug, Deserialize, schemars::JsonSchema)]

@@ -6,20 +6,20 @@ use std::time::Duration;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
+use grapevine_control::api::api_request::{ApiRequest, post_body};
+use grapevine_control::api::{ApiError, Caller, parse_origin, read};
+use grapevine_control::cluster::blocking;
+use grapevine_control::transaction::{
+    Diagnostic, Edited, EditedResponse, WarningCode, authored, parse_wait, refuse_packed, respond,
+};
+use grapevine_dns::master::{ZoneFile, record_to_text, signature_warnings};
+use grapevine_dns::zone::{Name, ViewName, Zone};
+use grapevine_node::node::{Declare, Part, Transaction, WaitFor};
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
 use super::records::syntax_errors;
 use super::state::{Ctx, ZonesFeature};
-use crate::api::api_request::{ApiRequest, post_body};
-use crate::api::{ApiError, Caller, parse_origin, read};
-use crate::cluster::blocking;
-use crate::master::{ZoneFile, record_to_text, signature_warnings};
-use crate::node::{Declare, Part, Transaction, WaitFor};
-use crate::transaction::{
-    Diagnostic, Edited, EditedResponse, WarningCode, authored, parse_wait, refuse_packed, respond,
-};
-use crate::zone::{Name, ViewName, Zone};
 
 /// The maximum size of a request: the text of a zone with a few million records.
 pub(crate) const MAX_BODY: usize = 256 << 20;
@@ -67,7 +67,8 @@ pub(crate) struct DeclareQuery {
     directory: Option<ViewName>,
 }
 
-pub(crate) const DECLARE_ZONE: ApiRequest<DeclareRequest, Edited> =
+/// Deploys a zone.
+pub const DECLARE_ZONE: ApiRequest<DeclareRequest, Edited> =
     post_body("/v1/zones/{origin}/declare", "Deploy the text of a whole zone");
 
 pub(crate) async fn declare(
@@ -142,7 +143,7 @@ impl ZonesFeature {
 }
 
 /// Parses a zone. The warnings name skipped records, and those that do not match its signatures.
-pub(crate) fn parse_zone(origin: &Name, path: &str, text: &str) -> Result<(Zone, Vec<Diagnostic>), ApiError> {
+pub fn parse_zone(origin: &Name, path: &str, text: &str) -> Result<(Zone, Vec<Diagnostic>), ApiError> {
     let mut include = |_: &str| Err("files cannot be included here; send the whole zone as one text".to_owned());
     let file = ZoneFile::parse(path, text.as_bytes(), origin, &mut include).map_err(|found| syntax_errors(&found))?;
     let content = file.zone().clone();

@@ -6,14 +6,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::cluster::jobs::{Job, Owner};
-use crate::cluster::{Cluster, CommandFailed};
-use crate::cluster_state::ClusterSnapshot;
-use crate::host::spawn_blocking;
-use crate::membership::MemberState;
-use crate::observation::{Observation, has_wrong_digest, replace_observations};
-use crate::system_tables::{ClusterLevel, DIGEST_LEVEL};
-use crate::zone::{Name, RecordType, Zone};
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::system_tables::{ClusterLevel, DIGEST_LEVEL};
+use grapevine_control::cluster::jobs::{Job, Owner};
+use grapevine_control::cluster::{Cluster, CommandFailed};
+use grapevine_dns::observation::{Observation, has_wrong_digest, replace_observations};
+use grapevine_dns::zone::{Name, RecordType, Zone};
+use grapevine_io::host::spawn_blocking;
+use grapevine_membership::swim::MemberState;
 
 pub(super) struct DigestJob(pub(super) Cluster);
 

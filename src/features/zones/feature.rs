@@ -3,23 +3,25 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_control::admin::ConsoleFile;
+use grapevine_control::admin::routes::{ApiRoute, on};
+use grapevine_control::api::Needs::{Admin, Editor, Reader, RecordEditor};
+use grapevine_control::cli::{CommandSpec, HelpGroup};
+use grapevine_control::cluster::{ClusterFacts, DELETE_ZONE, Notice, Parts, Responders, Status, Tasks, ZONES, served};
+use grapevine_control::config::Config;
+use grapevine_control::console_file;
+use grapevine_control::feature::Feature;
+use grapevine_control::transaction::{ALL_MEMBERS, Diagnostic, Effect, FollowUp};
+use grapevine_dns::zone::catalog_name;
+use grapevine_io::ports::FilesHandle;
+use grapevine_membership::report::{Decision, HeldFile, NodeDetails, NodeReport};
+use grapevine_node::inquiry::{ApproveFile, ListHeldFiles, RejectFile, ServedZone, SettleFile};
+
 use super::digest_job::DigestJob;
 use super::state::ZonesFeature;
 use super::{
     adopt, commands, decide, declare, handlers, privacy, record_pages, records, template, text_edit, wait, warnings,
 };
-use crate::admin::routes::{ApiRoute, on};
-use crate::admin::{ConsoleFile, console_file};
-use crate::api::Needs::{Admin, Editor, Reader, RecordEditor};
-use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, DELETE_ZONE, Notice, Parts, Responders, Status, Tasks, ZONES, served};
-use crate::config::Config;
-use crate::features::Feature;
-use crate::inquiry::{ApproveFile, ListHeldFiles, RejectFile, ServedZone, SettleFile};
-use crate::ports::FilesHandle;
-use crate::report::{Decision, HeldFile, NodeDetails, NodeReport};
-use crate::transaction::{ALL_MEMBERS, Diagnostic, Effect, FollowUp};
-use crate::zone::catalog_name;
 
 /// The maximum number of held files reported to another node. They are enough to show that something is wrong with a
 /// whole directory.

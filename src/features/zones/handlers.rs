@@ -5,18 +5,18 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
+use grapevine_configuration::member_zones::all_mirrored_zones;
+use grapevine_configuration::policy::imported_zone;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::api::{ApiError, Caller, parse_origin};
+use grapevine_control::cluster::{Deleted, SoaReport, ZoneReport, shown_held, source_of};
+use grapevine_control::transaction::Edited;
+use grapevine_dns::zone::{NameEntry, RecordType};
+use grapevine_membership::report::HeldOn;
+use grapevine_node::node::{Part, Transaction, ZoneStatus};
 
 use super::state::Ctx;
-use crate::api::api_request::{ApiRequest, get};
-use crate::api::{ApiError, Caller, parse_origin};
-use crate::cluster::{Deleted, SoaReport, ZoneReport, shown_held, source_of};
-use crate::features::secondary::follow_command;
-use crate::member_zones::all_mirrored_zones;
-use crate::node::{Part, Transaction, ZoneStatus};
-use crate::policy::imported_zone;
-use crate::report::HeldOn;
-use crate::transaction::Edited;
-use crate::zone::{NameEntry, RecordType};
+use crate::secondary::follow_command;
 
 pub(crate) async fn zones(State(shared): Ctx, caller: Caller) -> Json<Vec<ZoneStatus>> {
     let (status, zones) = (shared.cluster.node_status().await, shared.cluster.zones.load());

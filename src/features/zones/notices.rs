@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::ZoneKind;
+use grapevine_control::cluster::{Notice, Problem};
+use grapevine_dns::text::span;
+use grapevine_dns::zone::RecordType;
+use grapevine_io::host::unix_time;
+use grapevine_replication::no_server;
+
 use super::state::ZonesFeature;
-use crate::cluster::{Notice, Problem};
-use crate::cluster_state::ZoneKind;
-use crate::host::unix_time;
-use crate::replica::no_server;
-use crate::text::span;
-use crate::zone::RecordType;
 
 /// A signature that is valid for less time than this is reported. Signers renew them days before.
 const SIGNATURE_TIME: Duration = Duration::from_hours(3 * 24);
@@ -17,7 +18,7 @@ impl ZonesFeature {
     /// Zones with the placeholder name server, which have lost their last one or never had one.
     pub(super) fn without_servers(&self) -> Vec<Notice> {
         let (zones, invented) = (self.cluster.zones.load(), no_server());
-        let is_invented = |zone: &crate::zone::Zone| zone.apex().holds(RecordType::NS, invented.as_wire());
+        let is_invented = |zone: &grapevine_dns::zone::Zone| zone.apex().holds(RecordType::NS, invented.as_wire());
         let without = zones.of_kinds(ZoneKind::is_zone).filter(|zone| is_invented(zone)).map(|zone| {
             let origin = zone.origin();
             Problem::NoNameServer { zone: origin.clone() }.says(format!(
@@ -32,7 +33,7 @@ impl ZonesFeature {
     pub(super) fn expiring_signatures(&self) -> Vec<Notice> {
         let zones = self.cluster.zones.load();
         let now = unix_time();
-        let soonest = |zone: &crate::zone::Zone| {
+        let soonest = |zone: &grapevine_dns::zone::Zone| {
             let expirations = zone.apex().signatures(RecordType::SOA).filter_map(|rdata| {
                 let expiration = rdata.get(8..12)?.first_chunk().map(|bytes| u32::from_be_bytes(*bytes))?;
                 // Serial arithmetic (RFC 4034 §3.1.5).

@@ -4,29 +4,29 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use grapevine_configuration::access::ZonePrivacy;
+use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange, ZoneOperation};
+use grapevine_control::api::api_request::{ApiRequest, post_body};
+use grapevine_control::api::{ApiError, Caller, parse_origin, read};
+use grapevine_control::transaction::{ALL_MEMBERS, Confirmation};
+use grapevine_dns::observation::OwnName;
+use grapevine_dns::zone::Name;
+use grapevine_node::node::CommandError;
 use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
-use crate::access::ZonePrivacy;
-use crate::api::api_request::{ApiRequest, post_body};
-use crate::api::{ApiError, Caller, parse_origin, read};
-use crate::cluster_state::{ClusterSnapshot, EntryChange, ZoneOperation};
-use crate::node::CommandError;
-use crate::observation::OwnName;
-use crate::transaction::{ALL_MEMBERS, Confirmation};
-use crate::zone::Name;
 
 /// A request to make a zone private or public.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct PrivacyRequest {
+pub struct PrivacyRequest {
     /// Whether only the clients that a rule allows can query the zone.
-    pub(crate) private: bool,
+    pub private: bool,
 }
 
 /// The clients of a zone.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub(crate) struct PrivacyReport {
+pub struct PrivacyReport {
     /// The zone.
     pub(crate) origin: Name,
     /// Whether the zone is private.
@@ -35,7 +35,8 @@ pub(crate) struct PrivacyReport {
     pub(crate) rules: Vec<String>,
 }
 
-pub(crate) const SET_PRIVACY: ApiRequest<PrivacyRequest, PrivacyReport> =
+/// Makes a zone private or public.
+pub const SET_PRIVACY: ApiRequest<PrivacyRequest, PrivacyReport> =
     post_body("/v1/zones/{origin}/privacy", "Make the zone private or public");
 
 pub(super) async fn set(

@@ -8,19 +8,19 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::api::{ApiError, parse_origin};
+use grapevine_control::cluster::{EditIndex, blocking, edits_of};
+use grapevine_dns::master::rdata_to_text;
+use grapevine_dns::zone::{Block, Name, NameEntry, Rdata, RecordKey, RecordType, Rrset, Zone, canonical_cmp};
+use grapevine_node::inquiry::By;
+use grapevine_replication::Standing;
+use grapevine_replication::migration::without_alias_addresses;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::state::{Ctx, ZonesFeature};
 use super::text_search::TextSearch;
-use crate::api::api_request::{ApiRequest, get};
-use crate::api::{ApiError, parse_origin};
-use crate::cluster::{EditIndex, blocking, edits_of};
-use crate::inquiry::By;
-use crate::master::rdata_to_text;
-use crate::replica::Standing;
-use crate::replica::migration::without_alias_addresses;
-use crate::zone::{Block, Name, NameEntry, Rdata, RecordKey, RecordType, Rrset, Zone, canonical_cmp};
 
 /// The number of records in a page.
 const USUAL_LIMIT: usize = 100;

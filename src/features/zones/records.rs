@@ -5,16 +5,16 @@ use std::collections::BTreeSet;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use grapevine_control::api::api_request::{ApiRequest, post_body};
+use grapevine_control::api::{ApiError, Caller, ErrorCode, parse_origin};
+use grapevine_control::transaction::{Edited, EditedResponse, authored, parse_wait, respond};
+use grapevine_dns::master::{Diagnostic, EditLines, Verb};
+use grapevine_dns::zone::{Change, CheckRecord, Name, RecordKey, RecordType};
+use grapevine_node::node::{Part, Transaction, WaitFor};
+use grapevine_replication::{ClientRequest, EditSource, EditTerms, MAX_SOURCE_TEXT};
 use serde::{Deserialize, Serialize};
 
 use super::state::{Ctx, ZonesFeature};
-use crate::api::api_request::{ApiRequest, post_body};
-use crate::api::{ApiError, Caller, ErrorCode, parse_origin};
-use crate::master::{Diagnostic, EditLines, Verb};
-use crate::node::{Part, Transaction, WaitFor};
-use crate::replica::{ClientRequest, EditSource, EditTerms, MAX_SOURCE_TEXT};
-use crate::transaction::{Edited, EditedResponse, authored, parse_wait, respond};
-use crate::zone::{Change, CheckRecord, Name, RecordKey, RecordType};
 
 /// The maximum size of a request, enough for about 100,000 records. Whole zones are edited as files.
 pub(crate) const MAX_BODY: usize = 8 << 20;

@@ -3,15 +3,16 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use grapevine_control::cluster::{Cluster, Component, Parts, Permissions, Process, Reports};
+use grapevine_control::transaction::Transactions;
+use grapevine_io::ports::FilesHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::cluster::{Cluster, Component, Parts, Permissions, Process, Reports};
-use crate::features::dnssec::DnssecFeature;
-use crate::features::secondary::SecondaryFeature;
-use crate::ports::FilesHandle;
-use crate::transaction::Transactions;
+use crate::dnssec::DnssecFeature;
+use crate::secondary::SecondaryFeature;
 
-pub(crate) struct ZonesFeature {
+/// Zones and their records.
+pub struct ZonesFeature {
     pub(super) cluster: Cluster,
     pub(super) process: Process,
     pub(super) secondary: Arc<SecondaryFeature>,

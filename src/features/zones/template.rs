@@ -5,17 +5,17 @@ use std::net::{IpAddr, SocketAddr};
 use axum::Json;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::api::{ApiError, parse_origin};
+use grapevine_control::cluster::Process;
+use grapevine_dns::net::{network, reverse_zones};
+use grapevine_dns::text::name_within;
+use grapevine_dns::zone::Name;
+use grapevine_node::node::NodeStatus;
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
-use crate::api::api_request::{ApiRequest, get};
-use crate::api::{ApiError, parse_origin};
-use crate::cluster::Process;
-use crate::net::{network, reverse_zones};
-use crate::node::NodeStatus;
-use crate::text::name_within;
-use crate::zone::Name;
 
 /// The timers of a new zone, as RIPE-203 recommends for small ones: refresh, retry, expire, minimum.
 const TIMERS: &str = "86400 7200 3600000 3600";

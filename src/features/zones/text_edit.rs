@@ -6,17 +6,17 @@ use std::collections::BTreeSet;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use grapevine_control::api::api_request::{ApiRequest, post_body};
+use grapevine_control::api::{ApiError, Caller, parse_origin, read};
+use grapevine_control::cluster::{blocking, source_of};
+use grapevine_control::transaction::{Edited, EditedResponse, WarningCode, parse_wait, refuse_packed, respond};
+use grapevine_dns::zone::{Change, Name, RecordType, serial_gt};
+use grapevine_node::node::{CommandError, Part, Transaction, WaitFor};
+use grapevine_replication::EditTerms;
 use serde::{Deserialize, Serialize};
 
 use super::declare::parse_zone;
 use super::state::Ctx;
-use crate::api::api_request::{ApiRequest, post_body};
-use crate::api::{ApiError, Caller, parse_origin, read};
-use crate::cluster::{blocking, source_of};
-use crate::node::{CommandError, Part, Transaction, WaitFor};
-use crate::replica::EditTerms;
-use crate::transaction::{Edited, EditedResponse, WarningCode, parse_wait, refuse_packed, respond};
-use crate::zone::{Change, Name, RecordType, serial_gt};
 
 /// The most RRsets that a refusal names.
 const MAX_NAMED: usize = 5;

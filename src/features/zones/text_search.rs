@@ -1,7 +1,7 @@
 //! Substring search in names and records, of which there can be millions.
 
-use crate::master::rdata_to_text;
-use crate::zone::{NameEntry, RecordType};
+use grapevine_dns::master::rdata_to_text;
+use grapevine_dns::zone::{NameEntry, RecordType};
 
 /// A substring of a name or of rdata, in lower case.
 pub(crate) struct TextSearch {
@@ -49,8 +49,9 @@ impl TextSearch {
 
 #[cfg(test)]
 mod tests {
+    use grapevine_dns::zone::{Rdata, Soa, ZoneBuilder};
+
     use super::*;
-    use crate::zone::{Rdata, Soa, ZoneBuilder};
 
     #[test]
     fn a_text_is_found_wherever_users_see_it() {

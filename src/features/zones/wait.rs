@@ -9,18 +9,18 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
+use grapevine_control::api::api_request::{ApiRequest, get};
+use grapevine_control::api::{ApiCall, ApiError, Caller, parse_origin};
+use grapevine_control::cluster::{WaitReport, shown_held};
+use grapevine_control::transaction::parse_time_limit;
+use grapevine_dns::zone::{Name, serial_gt};
+use grapevine_io::ports::Stopped;
+use grapevine_membership::report::HeldOn;
+use grapevine_node::node::NodeStatus;
 use serde::Deserialize;
 use tokio::time::{sleep, timeout};
 
 use super::state::{Ctx, ZonesFeature};
-use crate::api::api_request::{ApiRequest, get};
-use crate::api::{ApiCall, ApiError, Caller, parse_origin};
-use crate::cluster::{WaitReport, shown_held};
-use crate::node::NodeStatus;
-use crate::ports::Stopped;
-use crate::report::HeldOn;
-use crate::transaction::parse_time_limit;
-use crate::zone::{Name, serial_gt};
 
 /// The default timeout of a wait.
 const DEFAULT_WAIT: Duration = Duration::from_mins(1);

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
+use grapevine_control::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
+use grapevine_dns::master::{hidden_by_delegations, record_warnings, zone_warnings};
+use grapevine_dns::text::plural;
+use grapevine_dns::zone::rdata::canonical;
+use grapevine_dns::zone::{Change, Name, RecordKey, RecordType};
+use grapevine_node::node::Part;
 
 use super::privacy::without_clients;
 use super::state::ZonesFeature;
-use crate::master::{hidden_by_delegations, record_warnings, zone_warnings};
-use crate::node::Part;
-use crate::text::plural;
-use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
-use crate::zone::rdata::canonical;
-use crate::zone::{Change, Name, RecordKey, RecordType};
 
 /// The most warnings about TTLs for one zone.
 const MAX_TTL_WARNINGS: usize = 10;

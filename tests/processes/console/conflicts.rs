@@ -177,7 +177,9 @@ fn save_at_once(net: &Net, nodes: &[Node], browsers: &[Browser]) {
 fn two_users_who_save_one_record_on_two_nodes_are_both_told() {
     let (scene, net) = (Scene::new(), Net::new(3));
     let nodes = two_machines(&scene, &net);
-    until("the cluster level", || nodes.iter().all(|node| node.status()["level"] == grapevine::system_tables::LEVEL));
+    until("the cluster level", || {
+        nodes.iter().all(|node| node.status()["level"] == grapevine_configuration::system_tables::LEVEL)
+    });
     add_person(&nodes[0], "ann", "edit");
     let browsers = [(1, "ops"), (2, "ann")].map(|(host, user)| {
         let browser = Browser::start(false);

@@ -27,7 +27,7 @@ fn scripts_in(directory: &Path) -> Vec<PathBuf> {
 /// The position of each control as a stack trace has it, and the start of its source.
 fn controls() -> Vec<(String, String)> {
     let (control, mut found) = (Regex::new(CONTROL).expect("a regular expression"), Vec::new());
-    for path in scripts_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src/features")) {
+    for path in scripts_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")) {
         let source = std::fs::read_to_string(&path).expect("text");
         let file = path.file_name().expect("a file").display();
         for call in control.find_iter(&source) {

@@ -41,7 +41,7 @@ const MAX_TRANSFER: u64 = 100_000;
 const USABLE_MS: f64 = 3000.0;
 
 fn scripts() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("src/features")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("src")
 }
 
 #[test]
@@ -54,8 +54,11 @@ fn the_scripts_pass_the_formatter_the_type_checker_and_the_linter() {
         let found = found.expect("npm installed it");
         assert!(found.status.success(), "{tool}\n{}", said(&found));
     };
-    run("prettier", &["--config", "console/prettier.json", "--check", "**/*.js", "console/frame/pages.css"]);
-    run("tsc", &["-p", "console/jsconfig.json"]);
+    run(
+        "prettier",
+        &["--config", "features/console/prettier.json", "--check", "**/*.js", "features/console/frame/pages.css"],
+    );
+    run("tsc", &["-p", "features/console/jsconfig.json"]);
     let rules = r#"{"eqeqeq": 2, "no-var": 2, "prefer-const": 2, "no-eval": 2, "no-implied-eval": 2, "no-script-url": 2, "no-shadow": 2,
         "no-dupe-keys": 2, "no-self-compare": 2, "no-unreachable": 2, "no-constant-condition": 2, "no-fallthrough": 2}"#;
     run("eslint", &["--no-config-lookup", "--rule", rules, "**/*.js"]);

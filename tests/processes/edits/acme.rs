@@ -1,11 +1,10 @@
 //! Certificates by DNS challenges (RFC 8555 §8.4): certbot and lego put the records on any node, and the validator of the
 //! certificate authority Pebble asks another one right afterwards.
 
-use std::fs;
 use std::net::{SocketAddr, UdpSocket};
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Output, Stdio};
-use std::thread;
+use std::{fs, thread};
 
 use crate::edits::updates::Updatable;
 use crate::support::harness::*;

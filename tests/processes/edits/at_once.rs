@@ -1,10 +1,9 @@
 //! Two deployments at the same time, and clients that say which serial they have seen.
 
-use std::assert_matches;
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Child;
 use std::time::Duration;
+use std::{assert_matches, fs};
 
 use hickory_server::proto::rr::RecordType;
 
@@ -47,7 +46,7 @@ fn pairs() -> usize {
 fn two_deployments_at_once_are_told_if_the_zone_is_not_as_declared() {
     let cluster = Cluster::start(5);
     until("the cluster level", || {
-        cluster.nodes.iter().all(|node| node.status()["level"] == grapevine::system_tables::LEVEL)
+        cluster.nodes.iter().all(|node| node.status()["level"] == grapevine_configuration::system_tables::LEVEL)
     });
     let (mut told, mut merged) = (0, 0);
     for round in 0..pairs() + EXTRA_PAIRS {

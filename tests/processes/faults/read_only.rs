@@ -1,10 +1,9 @@
 //! A data directory that becomes read-only while a node runs, as Linux does after a disk error. The node still answers,
 //! refuses edits with a helpful message, and loses nothing that was acknowledged.
 
-use std::assert_matches;
-use std::fs;
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
+use std::{assert_matches, fs};
 
 use hickory_server::proto::rr::RecordType;
 

@@ -1,8 +1,7 @@
 //! Zones and backups that the first releases wrote, opened with the present program. See `tests/releases/README.md`.
 
-use std::assert_matches;
 use std::collections::BTreeSet;
-use std::fs;
+use std::{assert_matches, fs};
 
 use hickory_server::proto::rr::RecordType;
 use serde_json::Value;

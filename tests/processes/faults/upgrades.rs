@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::{fs, thread};
 
-use grapevine::system_tables::{LEVEL, LOWEST_LEVEL};
+use grapevine_configuration::system_tables::{LEVEL, LOWEST_LEVEL};
 use hickory_server::proto::rr::{RData, RecordType};
 use serde_json::Value;
 

@@ -7,7 +7,7 @@ use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use grapevine::config::{Config, Overrides};
+use grapevine_control::config::{Config, Overrides};
 
 use crate::support::client::dig;
 use crate::support::harness::*;

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
-use grapevine::gossip::accept_invitation;
+use grapevine_io::gossip::accept_invitation;
 use serde_json::{Value, json};
 
 use crate::operation::http::{curl, with_http};

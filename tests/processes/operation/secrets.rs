@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
-use grapevine::features::route_table;
+use grapevine_daemon::features::route_table;
 use serde_json::Value;
 
 use self::planted::{CATALOG, Planted};

@@ -145,7 +145,7 @@ fn a_doh_upstream_needs_neither_http2_nor_alpn() {
         certify(&scene);
         let certificate = CertificateDer::from_pem_file(scene.path("server.pem")).expect("it was made");
         let key = PrivateKeyDer::from_pem_file(scene.path("server.key")).expect("it was made");
-        let builder = ServerConfig::builder_with_provider(grapevine::tls_server_provider());
+        let builder = ServerConfig::builder_with_provider(grapevine_io::tls_provider::tls_server_provider());
         let builder = builder.with_safe_default_protocol_versions().expect("the provider has them");
         let mut config = builder.with_no_client_auth().with_single_cert(vec![certificate], key).expect("they match");
         config.alpn_protocols = protocols;

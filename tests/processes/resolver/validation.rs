@@ -65,7 +65,9 @@ fn offered(text: &str) -> String {
 fn pair(internet: &Internet, upstream: &str) -> [Node; 2] {
     let first = internet.node(FIRST, &["--upstream", upstream]);
     let second = internet.node(SECOND, &["--upstream", upstream, "--join", &first.gossip.to_string()]);
-    until("the cluster level", || first.sees_alive(2) && first.status()["level"] == grapevine::system_tables::LEVEL);
+    until("the cluster level", || {
+        first.sees_alive(2) && first.status()["level"] == grapevine_configuration::system_tables::LEVEL
+    });
     [first, second]
 }
 

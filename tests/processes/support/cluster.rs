@@ -11,7 +11,9 @@ use crate::support::harness::{Node, ORIGIN, Scene, ZONE, free_address, is_marked
 
 /// Waits until the nodes use the newest cluster level.
 pub(crate) fn await_level(nodes: &[Node]) {
-    until("the cluster level", || nodes.iter().all(|node| node.status()["level"] == grapevine::system_tables::LEVEL));
+    until("the cluster level", || {
+        nodes.iter().all(|node| node.status()["level"] == grapevine_configuration::system_tables::LEVEL)
+    });
 }
 
 /// A cluster whose first node began with [`ZONE`]. The nodes end before their directory is deleted.

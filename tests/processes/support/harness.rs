@@ -11,8 +11,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use grapevine::master::Marker;
-pub(crate) use grapevine_core::random_tests::rounds;
+use grapevine_dns::master::Marker;
+pub(crate) use grapevine_dns::random_tests::rounds;
 use hickory_server::proto::rr::RecordType;
 use serde_json::Value;
 use tempfile::TempDir;

@@ -6,7 +6,7 @@ use std::net::{SocketAddr, UdpSocket};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use grapevine::local::LocalRecord;
+use grapevine_configuration::local::LocalRecord;
 use hickory_server::proto::op::{Message, MessageType, OpCode, Query, ResponseCode};
 use hickory_server::proto::rr::Name;
 
@@ -66,8 +66,9 @@ fn response(question: &[u8], answer: &str) -> Vec<u8> {
     let (mut message, is_negative) = (question.to_vec(), records == SOA);
     message[2..12].copy_from_slice(&[0x81, 0x80 | rcode, 0, 1, 0, 0, 0, 0, 0, 0]);
     for data in records.split_terminator(';') {
-        let record =
-            LocalRecord { name: grapevine::zone::Name::root(), data: data.to_owned(), ttl: 0 }.record().expect(data);
+        let record = LocalRecord { name: grapevine_dns::zone::Name::root(), data: data.to_owned(), ttl: 0 }
+            .record()
+            .expect(data);
         message[if is_negative { 9 } else { 7 }] += 1;
         message.extend(if is_negative { &[0][..] } else { &[0xc0, 12] });
         let fields = [record.rtype.0, 1, 0, if is_negative { 30 } else { 300 }, record.rdata.as_wire().len() as u16];

@@ -1,10 +1,9 @@
 //! Zones that `grapevine apply` deploys, as from a Git checkout, Ansible or a pipeline.
 
 use std::fs;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use grapevine::cli::Exit;
+use grapevine_control::cli::Exit;
 
 use super::fixture::*;
 use crate::world::Node;

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use grapevine::cli::Exit;
+use grapevine_control::cli::Exit;
 use serde_json::json;
 
 use super::fixture::*;

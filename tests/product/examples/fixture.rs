@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
-use grapevine::master::Marker;
-use grapevine::system_tables::LEVEL;
+use grapevine_configuration::system_tables::LEVEL;
+use grapevine_dns::master::Marker;
 use serde_json::Value;
 
 use crate::world::{Message, Node, Response, UPSTREAM, World};

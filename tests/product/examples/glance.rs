@@ -1,6 +1,6 @@
 //! The cluster status, the authors of edits, and the undo hints in command output.
 
-use grapevine::cli::Exit;
+use grapevine_control::cli::Exit;
 use serde_json::Value;
 
 use super::fixture::*;

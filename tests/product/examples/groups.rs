@@ -1,6 +1,6 @@
 //! The history, undo and merge of groups, lists and pauses.
 
-use grapevine::cli::Exit;
+use grapevine_control::cli::Exit;
 use serde_json::Value;
 
 use super::fixture::*;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
-use grapevine::cli::Exit;
+use grapevine_control::cli::Exit;
 use serde_json::{Value, json};
 
 use super::fixture::*;

@@ -1,6 +1,6 @@
 //! The history of a zone on the command line: deleted zones, and conflicts after concurrent edits.
 
-use grapevine::cli::Exit;
+use grapevine_control::cli::Exit;
 use serde_json::Value;
 
 use super::fixture::*;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use grapevine::cli::Exit;
+use grapevine_control::cli::Exit;
 use serde_json::json;
 
 use super::fixture::*;

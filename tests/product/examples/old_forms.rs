@@ -1,6 +1,6 @@
 //! Earlier releases store groups, devices, lists, pauses and local names as records. These are converted, and new ones are refused.
 
-use grapevine::cli::Exit;
+use grapevine_control::cli::Exit;
 use serde_json::json;
 
 use super::fixture::*;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use grapevine::cli::Exit;
+use grapevine_control::cli::Exit;
 
 use super::fixture::*;
 use crate::world::Message;

@@ -1,6 +1,6 @@
 //! Every interface has the same refusals and warnings, and the outcome of a change says what has happened.
 
-use grapevine::cli::Exit;
+use grapevine_control::cli::Exit;
 use serde_json::{Value, json};
 
 use super::fixture::*;

@@ -1,6 +1,6 @@
 //! An undo reverts every part of its change and nothing of another one, also where the values alone cannot tell.
 
-use grapevine::cli::Exit;
+use grapevine_control::cli::Exit;
 use serde_json::{Value, json};
 
 use super::fixture::*;

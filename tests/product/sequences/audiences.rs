@@ -2,7 +2,7 @@
 //!
 //! The generators use names that occur nowhere else, so each name is a marker for its audience.
 
-use grapevine::features::route_table;
+use grapevine_daemon::features::route_table;
 
 use super::entrances::{Outcome, Verdict};
 use super::facts::{Fact, Facts, OF_ZONE, POLICY};

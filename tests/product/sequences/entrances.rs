@@ -4,7 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use data_encoding::BASE64;
-use grapevine::cli::Exit;
+use grapevine_control::cli::Exit;
 
 use super::generators::TSIG_SECRET;
 use super::model::absolute;

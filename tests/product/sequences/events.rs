@@ -9,8 +9,8 @@ use super::model::Lease;
 use super::run::{Run, SYNC_TIME};
 use super::step::node_index;
 use super::surroundings::{set_lists, set_primary_zones};
-use crate::disk::Disk;
 use crate::world::{Node, PRIMARY};
+use grapevine_sim::disk::Disk;
 
 const POLL_TIME: Duration = Duration::from_millis(1100);
 const DAY: Duration = Duration::from_hours(24);

@@ -23,7 +23,7 @@ mod undo;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use grapevine::features::route_table;
+use grapevine_daemon::features::route_table;
 
 use self::generators::{generate, themes};
 use self::run::Violation;

@@ -11,8 +11,8 @@ use super::model::Lease;
 use super::probes::Probes;
 use super::step::Step;
 use super::surroundings;
-use crate::disk::Disk;
 use crate::world::{Node, UPSTREAM, World};
+use grapevine_sim::disk::Disk;
 
 /// How long nodes that can reach each other may take to agree, also after a partition.
 pub(super) const SYNC_TIME: Duration = Duration::from_mins(1);

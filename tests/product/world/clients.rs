@@ -12,8 +12,8 @@ use axum::body::{Body, to_bytes};
 use axum::extract::Request;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
-use grapevine::cli::Exit;
-use grapevine::program::parse_and_run;
+use grapevine_control::cli::Exit;
+use grapevine_daemon::program::parse_and_run;
 use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
@@ -22,8 +22,8 @@ use super::dns::{Answer, Message};
 use super::host::{HTTP_CLIENT, Streams, lock};
 use super::machine::{Machine, Process};
 use super::{SHORT_TURN, World};
-use crate::disk::Disk;
-use crate::network::{Filter, Network};
+use grapevine_sim::disk::Disk;
+use grapevine_sim::network::{Filter, Network};
 
 /// How long a client reads the stream of events, which never ends.
 const STREAM_TIME: Duration = Duration::from_secs(3);

@@ -7,13 +7,13 @@ use std::time::Duration;
 use std::{fs, iter};
 
 use futures_util::FutureExt;
-use grapevine::admin::DirectApi;
-use grapevine::config::Overrides;
-use grapevine::daemon::{EmbeddedNode, NodePorts, embed};
-use grapevine::gossip::LocatorSettings;
-use grapevine::node::{Effect, Event};
-use grapevine::report::WriteFailure;
-use grapevine::serve::LiveSettings;
+use grapevine_control::admin::DirectApi;
+use grapevine_control::config::Overrides;
+use grapevine_daemon::{EmbeddedNode, NodePorts, embed};
+use grapevine_io::gossip::LocatorSettings;
+use grapevine_io::serve::LiveSettings;
+use grapevine_membership::report::WriteFailure;
+use grapevine_node::node::{Effect, Event};
 use tokio::runtime::Runtime;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
@@ -21,8 +21,8 @@ use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use super::host::{Host, Shared, lock, paused_runtime};
-use crate::disk::{Disk, Fault};
-use crate::network::addr_of;
+use grapevine_sim::disk::{Disk, Fault};
+use grapevine_sim::network::addr_of;
 
 pub(super) struct Machine {
     index: usize,

@@ -21,7 +21,7 @@ use std::task::{Context, Waker};
 use std::time::Duration;
 use std::{fs, process};
 
-use grapevine::gossip::ClusterKey;
+use grapevine_io::gossip::ClusterKey;
 use tokio::runtime::Runtime;
 
 pub(crate) use self::clients::{Node, Output, Response};

@@ -5,7 +5,7 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use grapevine::host::AnyStream;
+use grapevine_io::host::AnyStream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 
 use super::dns::Message;

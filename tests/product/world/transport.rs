@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use grapevine::node::{Effect, Event, InboundId, REQUEST_TIMEOUT, RequestId};
+use grapevine_node::node::{Effect, Event, InboundId, REQUEST_TIMEOUT, RequestId};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::machine::Machine;
-use crate::network::{Network, addr_of, index_of};
+use grapevine_sim::network::{Network, addr_of, index_of};
 
 /// How long a connection takes to fail.
 const CONNECT_TIME: Duration = Duration::from_millis(50);

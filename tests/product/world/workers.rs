@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 use std::thread::{self, JoinHandle};
 
-use grapevine::host::BlockingWork;
+use grapevine_io::host::BlockingWork;
 
 use super::host::lock;
 

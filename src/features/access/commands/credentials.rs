@@ -1,16 +1,14 @@
 //! The author and the last use of tokens, keys and rules, as their lists show them, and the nodes on which a
 //! revocation has taken effect.
 
+use grapevine_configuration::access::{AccessRule, ClientAction, CredentialKind};
+use grapevine_control::api::ApiCall;
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, TextTable, ago, ask, print};
+use grapevine_control::transaction::Confirmation;
+use grapevine_io::host::wall_ms;
 use serde::de::DeserializeOwned;
 
-use crate::access::{AccessRule, ClientAction, CredentialKind};
-use crate::api::ApiCall;
-use crate::cli::{CommandFailure, ControlArgs, Exit, TextTable, ago, ask, print};
-use crate::features::access::credentials::{
-    CREDENTIALS, CredentialReport, CredentialsReport, LastUse, MadeBy, SilentMember,
-};
-use crate::host::wall_ms;
-use crate::transaction::Confirmation;
+use crate::access::credentials::{CREDENTIALS, CredentialReport, CredentialsReport, LastUse, MadeBy, SilentMember};
 
 /// All that the cluster knows about the entries of one kind.
 pub(crate) fn find(args: &ControlArgs, kind: CredentialKind) -> Result<CredentialsReport, CommandFailure> {
@@ -70,7 +68,7 @@ pub(crate) fn revoke<A: DeserializeOwned>(
 }
 
 /// Lists the nodes that may still accept the credential. The revocation is stored, so the command has succeeded.
-pub(crate) fn report_unconfirmed(members: &Confirmation) -> Result<(), CommandFailure> {
+pub fn report_unconfirmed(members: &Confirmation) -> Result<(), CommandFailure> {
     let Some(names) = members.missing() else { return Ok(()) };
     print(&format!(
         "not confirmed by {names}: a node accepts the old credential until it reaches another node; stop it if that cannot wait\n"

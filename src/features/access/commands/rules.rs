@@ -1,12 +1,15 @@
 //! `grapevine access`: what clients may do with the zones.
 
+use grapevine_configuration::access::{CredentialKind, RefusalReason, RefusedAttempts};
+use grapevine_control::cli::{
+    CommandFailure, ControlArgs, Exit, OutputArgs, ago, ask, print, print_json, warn, warn_of_missing,
+};
+use grapevine_dns::zone::ViewName;
+use grapevine_io::host::wall_ms;
+
 use super::credentials::{self, revoke, unknown};
-use crate::access::{CredentialKind, RefusalReason, RefusedAttempts};
-use crate::cli::{CommandFailure, ControlArgs, Exit, OutputArgs, ago, ask, print, print_json, warn, warn_of_missing};
-use crate::features::access::credentials::{REFUSED, RefusedOn};
-use crate::features::access::handlers::{ADD_RULE, AddedRule, REMOVE_RULE, RULES};
-use crate::host::wall_ms;
-use crate::zone::ViewName;
+use crate::access::credentials::{REFUSED, RefusedOn};
+use crate::access::handlers::{ADD_RULE, AddedRule, REMOVE_RULE, RULES};
 
 /// Manages access rules (ACLs) for private zones, dynamic updates, zone transfers and NOTIFY; the default is to deny
 #[derive(clap::Subcommand, Debug)]

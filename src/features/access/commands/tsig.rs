@@ -2,15 +2,18 @@
 
 use std::path::PathBuf;
 
+use grapevine_configuration::access::CredentialKind;
+use grapevine_control::cli::{
+    CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ask, print, print_json, warn_of_missing,
+};
+use grapevine_dns::text::{plural, text_of};
+use grapevine_dns::zone::Name;
+use grapevine_io::files::MAX_FILE_BYTES;
+use grapevine_io::named_file;
+
 use super::credentials::{self, revoke};
-use crate::access::CredentialKind;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ask, print, print_json, warn_of_missing};
-use crate::features::access::handlers::{ADD_TSIG_KEYS, AddKeys, REMOVE_TSIG_KEY, SharedKey, TSIG_KEYS};
-use crate::files::MAX_FILE_BYTES;
-use crate::named_conf::read_keys;
-use crate::named_file;
-use crate::text::{plural, text_of};
-use crate::zone::Name;
+use crate::access::handlers::{ADD_TSIG_KEYS, AddKeys, REMOVE_TSIG_KEY, SharedKey, TSIG_KEYS};
+use crate::bind_syntax::read_keys;
 
 /// Manages TSIG keys, which are replicated to all nodes
 #[derive(clap::Subcommand, Debug)]

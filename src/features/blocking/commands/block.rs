@@ -2,20 +2,21 @@
 
 use std::collections::BTreeSet;
 
-use super::hours::HoursArgs;
-use super::policy_zone::{GroupArg, read, zone_of_group};
-use crate::api::ApiRequest;
-use crate::blocking::Subject;
-use crate::cli::{
+use grapevine_configuration::blocking::Subject;
+use grapevine_configuration::policy::{GroupMember, POLICY_ZONE, Schedule};
+use grapevine_control::api::ApiRequest;
+use grapevine_control::cli::{
     CommandFailure, Exit, OutputArgs, TextTable, ask_policy, change_policy, print, print_json, show_policy_change, warn,
 };
-use crate::client::ControlClient;
-use crate::features::blocking::change::{ALLOW, BLOCK, NamesRequest, UNBLOCK};
-use crate::features::blocking::report::{DeviceRuleReport, NameReport, POLICY_NAMES};
-use crate::features::blocking::warnings::precedence_of;
-use crate::policy::{GroupMember, POLICY_ZONE, Schedule};
-use crate::transaction::Edited;
-use crate::zone::Name;
+use grapevine_control::client::ControlClient;
+use grapevine_control::transaction::Edited;
+use grapevine_dns::zone::Name;
+
+use super::hours::HoursArgs;
+use super::policy_zone::{GroupArg, read, zone_of_group};
+use crate::blocking::change::{ALLOW, BLOCK, NamesRequest, UNBLOCK};
+use crate::blocking::report::{DeviceRuleReport, NameReport, POLICY_NAMES};
+use crate::blocking::warnings::precedence_of;
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct BlockArgs {

@@ -2,23 +2,23 @@
 
 use std::path::Path;
 
-use super::hours::HoursArgs;
-use super::policy_zone::{read, send_change};
-use crate::blocking::{checked_source, file_of};
-use crate::cli::{
+use grapevine_configuration::blocking::{checked_source, file_of};
+use grapevine_configuration::encryption::without_secrets;
+use grapevine_configuration::migration::IgnoredRecord;
+use grapevine_control::cli::{
     CommandFailure, ControlArgs, Exit, OutputArgs, ShowArgs, TextTable, ago, ask, change_policy, print, print_json,
     print_policy_change,
 };
-use crate::client::ControlClient;
-use crate::cluster::STATUS;
-use crate::encryption::without_secrets;
-use crate::features::blocking::change::{ListRequest, REFRESH_LISTS, REMOVE_LIST, SET_LIST, SWITCH_LIST, SwitchList};
-use crate::features::blocking::list_states::LIST_URL;
-use crate::features::blocking::lists::trial::try_list;
-use crate::features::blocking::report::PauseReport;
-use crate::features::blocking::report::{BlockingReport, ListReport};
-use crate::host::wall_ms;
-use crate::migration::IgnoredRecord;
+use grapevine_control::client::ControlClient;
+use grapevine_control::cluster::STATUS;
+use grapevine_io::host::wall_ms;
+
+use super::hours::HoursArgs;
+use super::policy_zone::{read, send_change};
+use crate::blocking::change::{ListRequest, REFRESH_LISTS, REMOVE_LIST, SET_LIST, SWITCH_LIST, SwitchList};
+use crate::blocking::list_states::LIST_URL;
+use crate::blocking::lists::trial::try_list;
+use crate::blocking::report::{BlockingReport, ListReport, PauseReport};
 
 /// Manages blocklist subscriptions; one node refreshes each list daily for the cluster
 #[derive(clap::Subcommand, Debug)]

@@ -1,17 +1,18 @@
 //! `grapevine filter`: safe search and blocked services.
 
-use super::hours::HoursArgs;
-use super::policy_zone::{GroupArg, read};
-use crate::cli::{
+use grapevine_configuration::policy::Schedule;
+use grapevine_control::cli::{
     CommandFailure, ControlArgs, Exit, OutputArgs, TextTable, ask, ask_policy, change_set, exit_of_set, print, warn,
     warn_of_missing,
 };
-use crate::client::ControlClient;
-use crate::features::blocking::FilterRequest;
-use crate::features::blocking::filters::AVAILABLE_FILTERS;
-use crate::features::blocking::report::ListReport;
-use crate::node::WaitFor;
-use crate::policy::Schedule;
+use grapevine_control::client::ControlClient;
+use grapevine_node::node::WaitFor;
+
+use super::hours::HoursArgs;
+use super::policy_zone::{GroupArg, read};
+use crate::blocking::FilterRequest;
+use crate::blocking::filters::AVAILABLE_FILTERS;
+use crate::blocking::report::ListReport;
 
 /// Manages content filters: safe search, and blocked services such as YouTube or TikTok
 #[derive(clap::Subcommand, Debug)]

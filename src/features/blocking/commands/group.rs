@@ -1,17 +1,17 @@
 //! `grapevine group`: groups of clients, each with blocklists and names of its own.
 
 use anyhow::anyhow;
-use ipnet::IpNet;
-
-use super::policy_zone::{read, send_change};
-use crate::cli::{
+use grapevine_configuration::policy::GroupMember;
+use grapevine_control::cli::{
     CommandFailure, ControlArgs, Exit, OutputArgs, ShowArgs, TextTable, ask_policy, change_policy, change_set, print,
     print_policy_change, print_set,
 };
-use crate::features::blocking::change::{GroupRequest, REMOVE_GROUP, SET_GROUP};
-use crate::features::blocking::report::{GroupReport, ListReport};
-use crate::node::WaitFor;
-use crate::policy::GroupMember;
+use grapevine_node::node::WaitFor;
+use ipnet::IpNet;
+
+use super::policy_zone::{read, send_change};
+use crate::blocking::change::{GroupRequest, REMOVE_GROUP, SET_GROUP};
+use crate::blocking::report::{GroupReport, ListReport};
 
 /// Manages client groups, each with its own blocklists and blocked names
 #[derive(clap::Subcommand, Debug)]

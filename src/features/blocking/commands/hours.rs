@@ -1,7 +1,7 @@
 //! The hours in which a rule counts, as options of a command.
 
-use crate::cli::{CommandFailure, Exit};
-use crate::policy::{Hours, Schedule};
+use grapevine_configuration::policy::{Hours, Schedule};
+use grapevine_control::cli::{CommandFailure, Exit};
 
 /// The schedule of a rule.
 #[derive(clap::Args, Debug, Default)]

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use anyhow::bail;
+use grapevine_control::cli::{CommandFailure, Exit, OutputArgs, change_policy, print, print_json, show_policy_change};
 
 use super::policy_zone::{GroupArg, known_group, read, zone_of_group};
-use crate::cli::{CommandFailure, Exit, OutputArgs, change_policy, print, print_json, show_policy_change};
-use crate::features::blocking::change::{PAUSE, PauseRequest};
-use crate::features::blocking::report::PauseReport;
+use crate::blocking::change::{PAUSE, PauseRequest};
+use crate::blocking::report::PauseReport;
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct PauseArgs {

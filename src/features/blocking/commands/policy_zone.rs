@@ -2,14 +2,15 @@
 
 use std::net::IpAddr;
 
-use crate::api::{ApiCall, Remedy};
-use crate::blocking::BlockingRefusal;
-use crate::cli::{CommandFailure, ControlArgs, Exit, ask, change_policy, print_policy_change};
-use crate::client::ControlClient;
-use crate::features::blocking::report::{BLOCKING, BlockingReport, GroupReport};
-use crate::policy::{check_short_name, group_origin};
-use crate::transaction::Edited;
-use crate::zone::Name;
+use grapevine_configuration::blocking::BlockingRefusal;
+use grapevine_configuration::policy::{check_short_name, group_origin};
+use grapevine_control::api::{ApiCall, Remedy};
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, ask, change_policy, print_policy_change};
+use grapevine_control::client::ControlClient;
+use grapevine_control::transaction::Edited;
+use grapevine_dns::zone::Name;
+
+use crate::blocking::report::{BLOCKING, BlockingReport, GroupReport};
 
 /// The group of clients that a command is about.
 #[derive(clap::Args, Debug, Default)]

@@ -4,13 +4,12 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
+use grapevine_io::host::{bound_source, connect_blocking};
 use ureq::Error;
 use ureq::unversioned::transport::{
     Buffers, ConnectProxyConnector, ConnectionDetails, Connector, Either, LazyBuffers, NextTimeout, RustlsConnector,
     SocksConnector, TcpConnector, Transport,
 };
-
-use crate::host::{bound_source, connect_blocking};
 
 /// How long the connection to one address of a server may take.
 const CONNECT_TIME: Duration = Duration::from_secs(20);

@@ -4,6 +4,9 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::encryption::without_secrets;
+use grapevine_dns::net::is_public;
+use grapevine_io::host::simulation;
 use ureq::config::Config;
 use ureq::http::header::{ETAG, HeaderValue, IF_NONE_MATCH};
 use ureq::http::{StatusCode, Uri};
@@ -12,10 +15,7 @@ use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver
 use ureq::unversioned::transport::NextTimeout;
 
 use super::connector::connector;
-use crate::blocklist::MAX_LIST_BYTES;
-use crate::encryption::without_secrets;
-use crate::host::simulation;
-use crate::net::is_public;
+use crate::blocking::formats::MAX_LIST_BYTES;
 
 /// How long a download may take.
 const TIMEOUT: Duration = Duration::from_mins(2);
@@ -41,7 +41,7 @@ pub(super) fn download(
         authorities.iter().map(|certificate| Certificate::from_der(certificate).to_owned()).collect();
     let tls = TlsConfig::builder()
         .root_certs(RootCerts::Specific(Arc::new(authorities)))
-        .unversioned_rustls_crypto_provider(crate::tls_provider())
+        .unversioned_rustls_crypto_provider(grapevine_io::tls_provider::tls_provider())
         .build();
     let config = ureq::Agent::config_builder().timeout_global(Some(TIMEOUT)).tls_config(tls).build();
     let mut request = ureq::Agent::with_parts(config, connector(), AddressGuard { is_restricted }).get(url);

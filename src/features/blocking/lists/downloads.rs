@@ -6,12 +6,12 @@
 
 use std::time::Duration;
 
-use crate::blocking::Blocklist;
-use crate::cluster::Cluster;
-use crate::cluster_state::ClusterSnapshot;
-use crate::host::system_time;
-use crate::node::Command;
-use crate::replica::{NoteKind, catalog_notes};
+use grapevine_configuration::blocking::Blocklist;
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_control::cluster::Cluster;
+use grapevine_io::host::system_time;
+use grapevine_node::node::Command;
+use grapevine_replication::{NoteKind, catalog_notes};
 
 /// The age of a request when its download starts, including clock skew. Requests from before release 0.2.0 are never noted as served.
 const MAX_AGE: Duration = Duration::from_mins(10);

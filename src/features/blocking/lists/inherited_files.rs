@@ -10,22 +10,17 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
-use crate::cluster_state::ClusterSnapshot;
-use crate::private_file;
-use crate::store::Store;
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_io::private_file;
+use grapevine_io::store::Store;
 
 const FILE: &str = "list-files.json";
 
 /// The result of [`inherited_files`], as a part of the node.
-pub(crate) struct InheritedFiles(pub(crate) BTreeSet<String>);
+pub struct InheritedFiles(pub BTreeSet<String>);
 
 /// The inherited `file://` sources that still are lists. `stored` are the zones in the store.
-pub(crate) fn inherited_files(
-    data: &Path,
-    store: &mut Store,
-    node: &str,
-    stored: &ClusterSnapshot,
-) -> BTreeSet<String> {
+pub fn inherited_files(data: &Path, store: &mut Store, node: &str, stored: &ClusterSnapshot) -> BTreeSet<String> {
     let (path, here, in_store) = (data.join(FILE), format!("file://{node}/"), store.list_files());
     let in_file = fs::read(&path);
     let note = match &in_file {

@@ -4,13 +4,14 @@
 
 use std::time::Duration;
 
+use grapevine_configuration::blocking::Blocklist;
+use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_control::cluster::Cluster;
+use grapevine_control::cluster::jobs::{Job, Owner};
+use grapevine_io::host::spawn_blocking;
+use grapevine_replication::signing_plans;
+
 use super::reading::{RefreshError, declare};
-use crate::blocking::Blocklist;
-use crate::cluster::Cluster;
-use crate::cluster::jobs::{Job, Owner};
-use crate::cluster_state::ClusterSnapshot;
-use crate::host::spawn_blocking;
-use crate::replica::signing_plans;
 
 /// The pause between runs. A change of the condition ends it early.
 const CHECK_EVERY: Duration = Duration::from_hours(1);

@@ -3,22 +3,22 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use grapevine_configuration::blocking::Blocklist;
+use grapevine_configuration::encryption::LockedUrl;
+use grapevine_control::api::Remedy;
+use grapevine_control::cluster::{Cluster, CommandFailed};
+use grapevine_dns::zone::Zone;
+use grapevine_io::host::spawn_blocking;
+use grapevine_io::named_file::{open_at_once, read_opened};
+use grapevine_io::secret_files::{SecretFiles, file_id};
+use grapevine_node::node::{Applied, CommandError, Declare, Part};
+use grapevine_replication::{EditOrigin, EditSource};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::download::DownloadError;
 use super::services::RegistryError;
 use super::unpack::UnpackError;
-use crate::api::Remedy;
-use crate::blocking::Blocklist;
-use crate::blocklist::{ConvertError, MAX_LIST_BYTES};
-use crate::cluster::{Cluster, CommandFailed};
-use crate::encryption::LockedUrl;
-use crate::host::spawn_blocking;
-use crate::named_file::{open_at_once, read_opened};
-use crate::node::{Applied, CommandError, Declare, Part};
-use crate::replica::{EditOrigin, EditSource};
-use crate::secret_files::{SecretFiles, file_id};
-use crate::zone::Zone;
+use crate::blocking::formats::{ConvertError, MAX_LIST_BYTES};
 
 /// The maximum number of concurrent downloads.
 const MAX_DOWNLOADS: usize = 16;

@@ -6,6 +6,18 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use grapevine_configuration::blocking::{Blocklist, ListState, file_of, filter_url, without_quote};
+use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange};
+use grapevine_configuration::encryption::{LockedUrl, is_sealed_url};
+use grapevine_configuration::policy::{ListFile, RestrictedList, Subscription};
+use grapevine_configuration::tables::{Kind, RowChange, Trouble};
+use grapevine_control::cluster::jobs::{Job, Owner};
+use grapevine_control::cluster::{Cluster, CommandFailed};
+use grapevine_control::job_schedule::{Backoff, Limits};
+use grapevine_io::host::{spawn_blocking, wall_ms};
+use grapevine_io::secret_files::SecretFiles;
+use grapevine_node::node::Part;
+use grapevine_replication::{EditOrigin, EditSource};
 use parking_lot::Mutex;
 use ureq::http::HeaderValue;
 
@@ -15,20 +27,8 @@ use super::packing::{RECHECK_AFTER, is_packed, may_pack};
 use super::reading::{ReadingLimits, RefreshError, declare, read_file};
 use super::services::selected;
 use super::unpack::list_text;
-use crate::blocking::{Blocklist, ListState, file_of, filter_url, without_quote};
-use crate::blocklist::{ConvertedList, convert};
-use crate::cluster::jobs::{Job, Owner};
-use crate::cluster::{Cluster, CommandFailed};
-use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::encryption::{LockedUrl, is_sealed_url};
-use crate::features::blocking::state::BlockingFeature;
-use crate::host::{spawn_blocking, wall_ms};
-use crate::jobs::{Backoff, Limits};
-use crate::node::Part;
-use crate::policy::{ListFile, RestrictedList, Subscription};
-use crate::replica::{EditOrigin, EditSource};
-use crate::secret_files::SecretFiles;
-use crate::tables::{Kind, RowChange, Trouble};
+use crate::blocking::formats::{ConvertedList, convert};
+use crate::blocking::state::BlockingFeature;
 
 /// How often a list is downloaded. Public lists change about once a day.
 const REFRESH_EVERY: Duration = Duration::from_hours(24);
@@ -186,7 +186,7 @@ impl Job for ListJob {
             |(list, it): (&Blocklist, &RefreshState)| ListState { name: list.name.clone(), ..it.report.clone() };
         let mut states: Vec<ListState> = states.into_iter().map(state).collect();
         states.sort_by(|a, b| a.name.cmp(&b.name));
-        crate::ports::publish(&self.feature.lists, states);
+        grapevine_io::ports::publish(&self.feature.lists, states);
     }
 
     async fn run(&self, list: &Blocklist, state: &mut RefreshState) -> Result<Duration, RefreshError> {

@@ -1,9 +1,9 @@
 //! Reads `services.json` of AdGuard's Hostlists Registry, which has the rules of web services in Adblock syntax.
 
+use grapevine_configuration::blocking::service_of;
 use serde::Deserialize;
 
 use super::download::{DownloadError, download};
-use crate::blocking::service_of;
 
 /// A service in the registry.
 #[derive(Debug, Deserialize)]

@@ -1,14 +1,15 @@
 //! A dry run: reads a list once and reports how it would be converted.
 
+use grapevine_configuration::blocking::ListPurpose;
+use grapevine_dns::text::plural;
+use grapevine_dns::zone::Name;
+use grapevine_io::named_file;
+
 use super::download::download;
 use super::reading::RefreshError;
 use super::services::selected;
 use super::unpack::list_text;
-use crate::blocking::ListPurpose;
-use crate::blocklist::{ConvertedList, MAX_LIST_BYTES, convert};
-use crate::named_file;
-use crate::text::plural;
-use crate::zone::Name;
+use crate::blocking::formats::{ConvertedList, MAX_LIST_BYTES, convert};
 
 /// Reads a list from a URL or a file. Returns its summary, and the skipped or narrowed lines with the reasons. Blocks.
 pub(crate) fn try_list(source: &str) -> Result<String, RefreshError> {

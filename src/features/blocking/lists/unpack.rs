@@ -4,10 +4,10 @@ use std::borrow::Cow;
 use std::io::{self, Read};
 
 use flate2::bufread::GzDecoder;
+use grapevine_dns::text::{into_text, is_utf16};
 use tar::Archive;
 
-use crate::blocklist::MAX_LIST_BYTES;
-use crate::text::{into_text, is_utf16};
+use crate::blocking::formats::MAX_LIST_BYTES;
 
 /// The name of the domain file in SquidGuard archives, such as those of the University of Toulouse. The other files
 /// hold URLs and notes.
@@ -47,10 +47,11 @@ pub(crate) enum UnpackError {
 
 /// Decompresses all members of a gzip file. Like gzip, it ignores what follows the last one, such as the padding of bsdtar,
 /// at which `MultiGzDecoder` fails.
-pub(crate) struct Gunzip<'b>(GzDecoder<&'b [u8]>);
+pub struct Gunzip<'b>(GzDecoder<&'b [u8]>);
 
 impl<'b> Gunzip<'b> {
-    pub(crate) fn new(bytes: &'b [u8]) -> Gunzip<'b> {
+    /// Reads these compressed bytes.
+    pub fn new(bytes: &'b [u8]) -> Gunzip<'b> {
         Gunzip(GzDecoder::new(bytes))
     }
 }
@@ -117,10 +118,10 @@ mod tests {
 
     use flate2::Compression;
     use flate2::write::GzEncoder;
+    use grapevine_configuration::blocking::ListPurpose;
 
     use super::*;
-    use crate::blocking::ListPurpose;
-    use crate::blocklist::convert;
+    use crate::blocking::formats::convert;
 
     fn archive(files: &[(&str, &str)]) -> Vec<u8> {
         let mut archive = tar::Builder::new(Vec::new());

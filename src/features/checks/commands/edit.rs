@@ -2,17 +2,18 @@
 
 use std::net::IpAddr;
 
-use crate::cli::{
+use grapevine_control::cli::{
     CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, OrExit, WaitArgs, ask, eprint, os_user, print_edit, warn,
 };
-use crate::client::{ClientError, Consent, ControlClient};
-use crate::features::checks::handlers::CHECK;
-use crate::features::checks::report::CheckReport;
-use crate::features::settings::{CHANGE_SETTING, ChangeSetting};
-use crate::features::zones::RecordsRequest;
-use crate::features::zones::records::EDIT_RECORDS;
-use crate::transaction::{Edited, WarningCode};
-use crate::zone::CheckRecord;
+use grapevine_control::client::{ClientError, Consent, ControlClient};
+use grapevine_control::transaction::{Edited, WarningCode};
+use grapevine_dns::zone::CheckRecord;
+
+use crate::checks::handlers::CHECK;
+use crate::checks::report::CheckReport;
+use crate::settings::{CHANGE_SETTING, ChangeSetting};
+use crate::zones::RecordsRequest;
+use crate::zones::records::EDIT_RECORDS;
 
 /// With a higher TTL, in seconds, caches delay a failover far longer than the probes do.
 const SLOW_TTL: u32 = 300;

@@ -1,11 +1,12 @@
 //! `grapevine check list` and `grapevine check show`.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, TextTable, print, print_json};
-use crate::features::checks::handlers::{CHECK, CHECKS};
-use crate::features::checks::report::{AddressHealth, CheckReport, CheckedAddress};
-use crate::host::wall_ms;
-use crate::text::span;
-use crate::zone::Name;
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, TextTable, print, print_json};
+use grapevine_dns::text::span;
+use grapevine_dns::zone::Name;
+use grapevine_io::host::wall_ms;
+
+use crate::checks::handlers::{CHECK, CHECKS};
+use crate::checks::report::{AddressHealth, CheckReport, CheckedAddress};
 
 /// Lists the checked names with the state of each address, problems first
 #[derive(clap::Args, Debug)]

@@ -1,4 +1,4 @@
-// Made from the OpenAPI document by `tests.rs`.
+// Made from the OpenAPI document by `console_types.rs`.
 export type AbsentNode = { is_near: boolean, node: string, problem: string };
 export type AddKeys = { algorithm?: string | null, keys?: (SharedKey)[], new?: DomainName | null };
 export type AddNegativeAnchor = { domain: DomainName, lifetime?: string | null };

@@ -5,19 +5,19 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail};
-use serde::Serialize;
-
-use crate::cli::{
+use grapevine_control::cli::{
     CommandFailure, ControlArgs, Exit, JsonArgs, WaitArgs, ask, exit_of, exit_of_set, os_user, outcome, print,
     print_json, print_set, render_changes, unsettled, warn,
 };
-use crate::client::{Consent, ControlClient};
-use crate::features::history::change_set::{COMMIT_SET, ChangeSet, DeclareOne, OneChange};
-use crate::features::views::known_views;
-use crate::features::zones::{DECLARE_ZONE, DeclareRequest, ZoneFileArgs, include, possible_view, read};
-use crate::master::{Level, ZoneFile, render};
-use crate::transaction::Edited;
-use crate::zone::{Name, ViewName, catalog_name};
+use grapevine_control::client::{Consent, ControlClient};
+use grapevine_control::transaction::Edited;
+use grapevine_dns::master::{Level, ZoneFile, render};
+use grapevine_dns::zone::{Name, ViewName, catalog_name};
+use serde::Serialize;
+
+use crate::history::change_set::{COMMIT_SET, ChangeSet, DeclareOne, OneChange};
+use crate::views::known_views;
+use crate::zones::{DECLARE_ZONE, DeclareRequest, ZoneFileArgs, include, possible_view, read};
 
 /// Deploys zone files declaratively
 ///
@@ -258,7 +258,7 @@ fn whole_text(file: &ZoneFile) -> String {
 }
 
 /// A zone file without errors, with its zone and its bytes.
-pub(crate) fn read_file(path: &Path, origin: anyhow::Result<Name>) -> anyhow::Result<(Name, ZoneFile, Vec<u8>)> {
+pub fn read_file(path: &Path, origin: anyhow::Result<Name>) -> anyhow::Result<(Name, ZoneFile, Vec<u8>)> {
     let shown = path.display();
 
     let origin = origin.map_err(|reason| anyhow!("{shown}: {reason}"))?;

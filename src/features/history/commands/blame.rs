@@ -1,9 +1,10 @@
 //! `grapevine zone blame`: shows the edit that each record of a zone comes from.
 
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg};
+use grapevine_control::cluster::{BLAME, BlamedRecord};
+
 use super::log::{by, moment};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg};
-use crate::cluster::{BLAME, BlamedRecord};
-use crate::features::zones::in_zone;
+use crate::zones::in_zone;
 
 /// How many characters of an author's id are shown. They are enough to distinguish authors.
 const ACTOR_SHOWN: usize = 8;

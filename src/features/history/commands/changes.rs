@@ -1,10 +1,11 @@
 //! `grapevine change list`: the history of all zones and of the cluster's configuration.
 
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask};
+use grapevine_control::client::ControlClient;
+use grapevine_dns::zone::catalog_name;
+
 use super::log;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask};
-use crate::client::ControlClient;
-use crate::features::history::{CHANGES, ZoneChange};
-use crate::zone::catalog_name;
+use crate::history::{CHANGES, ZoneChange};
 
 /// How many changes are asked for at once.
 const PAGE: usize = 200;
@@ -61,9 +62,10 @@ fn line(change: &ZoneChange) -> String {
 
 #[cfg(test)]
 mod tests {
+    use grapevine_control::cluster::LogEntry;
+    use grapevine_node::inquiry::By;
+
     use super::*;
-    use crate::cluster::LogEntry;
-    use crate::inquiry::By;
 
     #[test]
     fn zones_and_decisions_stand_in_one_list() {

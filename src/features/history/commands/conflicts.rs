@@ -3,14 +3,15 @@
 
 use std::fmt::Write;
 
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg};
+use grapevine_control::cluster::{ContestedReport, StatedValue};
+use grapevine_node::inquiry::By;
+
 use super::blame::origin_of;
 use super::log::{by, moment};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg};
-use crate::cluster::{ContestedReport, StatedValue};
-use crate::features::history::conflicts::{CONFLICTS, DROP_INCARNATION};
-use crate::features::history::reports::{ConflictsReport, IncarnationReport, ShadowedReport, ZoneConflictsReport};
-use crate::features::settings::ConfigurationConflict;
-use crate::inquiry::By;
+use crate::history::conflicts::{CONFLICTS, DROP_INCARNATION};
+use crate::history::reports::{ConflictsReport, IncarnationReport, ShadowedReport, ZoneConflictsReport};
+use crate::settings::ConfigurationConflict;
 
 /// Lists conflicts from concurrent changes of zones and of the configuration, and how to resolve each
 #[derive(clap::Args, Debug)]
@@ -133,8 +134,9 @@ fn edited_by(edit: Option<&By>, written_ms: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use grapevine_control::cluster::BlamedRecord;
+
     use super::*;
-    use crate::cluster::BlamedRecord;
 
     fn contested() -> ContestedReport {
         let value = |last: u8| StatedValue {

@@ -3,14 +3,15 @@
 use std::fmt::Write;
 use std::time::{Duration, UNIX_EPOCH};
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask};
-use crate::client::{ClientError, ControlClient};
-use crate::cluster::LogEntry;
-use crate::features::history::log::ZONE_LOG;
-use crate::features::history::reports::LogReport;
-use crate::inquiry::By;
-use crate::master::printable;
-use crate::zone::Name;
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask};
+use grapevine_control::client::{ClientError, ControlClient};
+use grapevine_control::cluster::LogEntry;
+use grapevine_dns::master::printable;
+use grapevine_dns::zone::Name;
+use grapevine_node::inquiry::By;
+
+use crate::history::log::ZONE_LOG;
+use crate::history::reports::LogReport;
 
 /// How many records are shown for each entry. JSON lists all of them.
 const SHOWN: usize = 10;

@@ -1,6 +1,6 @@
 //! The commands of this feature.
 
-pub(crate) mod apply;
+pub mod apply;
 pub(crate) mod blame;
 pub(crate) mod changes;
 pub(crate) mod conflicts;

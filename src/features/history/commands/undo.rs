@@ -3,16 +3,19 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
+use grapevine_control::cli::{
+    CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json, summary, warn,
+};
+use grapevine_control::client::ControlClient;
+use grapevine_control::transaction::{ChangedSet, Confirmation};
+use grapevine_dns::zone::Name;
+use grapevine_replication::ChangeKind;
+
 use super::changes::walk;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json, summary, warn};
-use crate::client::ControlClient;
-use crate::features::access::report_unconfirmed;
-use crate::features::history::ZoneChange;
-use crate::features::history::undo::routes::{UNDO_CHANGE, UndoRequest, UndoneChange};
-use crate::features::history::undo::zone_edit::UNDO;
-use crate::replica::ChangeKind;
-use crate::transaction::{ChangedSet, Confirmation};
-use crate::zone::Name;
+use crate::access::report_unconfirmed;
+use crate::history::ZoneChange;
+use crate::history::undo::routes::{UNDO_CHANGE, UndoRequest, UndoneChange};
+use crate::history::undo::zone_edit::UNDO;
 
 /// Undoes any change atomically, and keeps later changes
 #[derive(clap::Args, Debug)]

@@ -1,7 +1,10 @@
 //! `grapevine zone show`, `zone diff` and `zone rollback`: print, compare and restore the versions of a zone.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, eprint, print, print_json, warn};
-use crate::features::history::log::{DIFF, ROLL_BACK, SHOW};
+use grapevine_control::cli::{
+    CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, eprint, print, print_json, warn,
+};
+
+use crate::history::log::{DIFF, ROLL_BACK, SHOW};
 
 /// Prints a zone as a master file: the served version, an earlier one, or another incarnation
 #[derive(clap::Args, Debug)]

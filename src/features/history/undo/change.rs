@@ -5,22 +5,21 @@ use std::iter::successors;
 use std::sync::Arc;
 
 use axum::http::StatusCode;
+use grapevine_configuration::cluster_state::{ClusterSnapshot, ZoneKind};
+use grapevine_configuration::member_zones::all_mirrored_zones;
+use grapevine_configuration::policy::policy_zone;
+use grapevine_configuration::registry::TABLES;
+use grapevine_configuration::secondary::{CatalogZone, member_owner};
+use grapevine_control::api::{ApiError, Caller, not_undone};
+use grapevine_control::cluster::by;
+use grapevine_dns::master::printable;
+use grapevine_dns::zone::{Name, Record, catalog_name, served_serial};
+use grapevine_node::inquiry::{ChangeName, ChangeOutline, OutlineChange};
+use grapevine_node::node::Part;
+use grapevine_replication::{Authorship, CatalogRows, Cause, ChangeKind, EditOrigin, HistoryEntry};
 
 use super::fetch::FetchedVersions;
-use crate::api::{ApiError, Caller, not_undone};
-use crate::cluster::by;
-use crate::cluster_state::{ClusterSnapshot, ZoneKind};
-use crate::features::history::state::HistoryFeature;
-use crate::inquiry::{ChangeName, ChangeOutline, OutlineChange};
-use crate::master::printable;
-use crate::member_zones::all_mirrored_zones;
-use crate::node::Part;
-use crate::policy::policy_zone;
-use crate::registry::TABLES;
-use crate::replica::CatalogRows;
-use crate::replica::{Authorship, Cause, ChangeKind, EditOrigin, HistoryEntry};
-use crate::secondary::{CatalogZone, member_owner};
-use crate::zone::{Name, Record, catalog_name, served_serial};
+use crate::history::state::HistoryFeature;
 
 /// How long before its author's timestamp a change can appear in the history of a node, because of clock skew.
 pub(super) const CLOCK_OFFSET_MS: u64 = 24 * 3600 * 1000;

@@ -3,18 +3,19 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use grapevine_configuration::access::Rule;
+use grapevine_configuration::blocking::{Blocking, ClientGroup, DeviceRule, listed_names};
+use grapevine_configuration::local::{LocalDomain, LocalRecord};
+use grapevine_configuration::policy::GroupMember;
+use grapevine_configuration::tables::{Author, Kind};
+use grapevine_configuration::view::View;
+use grapevine_control::api::{ApiError, not_undone};
+use grapevine_dns::zone::{Change, Name, Zone};
+use grapevine_node::node::Part;
+use grapevine_replication::HistoryEntry;
+
 use super::plan::Planner;
-use crate::access::Rule;
-use crate::api::{ApiError, not_undone};
-use crate::blocking::{Blocking, ClientGroup, DeviceRule, listed_names};
-use crate::features::history::state::HistoryFeature;
-use crate::local::{LocalDomain, LocalRecord};
-use crate::node::Part;
-use crate::policy::GroupMember;
-use crate::replica::HistoryEntry;
-use crate::tables::{Author, Kind};
-use crate::view::View;
-use crate::zone::{Change, Name, Zone};
+use crate::history::state::HistoryFeature;
 
 impl Planner<'_> {
     /// Refuses to remove a group whose rules would stay, unless they are older than the change.

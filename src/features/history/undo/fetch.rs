@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::ZoneKind;
+use grapevine_control::cluster::{others, versions};
+use grapevine_dns::codec;
+use grapevine_dns::zone::{Name, Record, RecordType, Zone, ZoneContent, served_serial};
+use grapevine_node::inquiry::{ChangeName, FetchChange};
+use grapevine_node::node::MemberStatus;
+use grapevine_replication::{Authorship, Cause, HistoryEntry};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use super::change::{RecordedChange, Selector};
-use crate::cluster::{others, versions};
-use crate::cluster_state::ZoneKind;
-use crate::codec;
-use crate::features::history::state::HistoryFeature;
-use crate::inquiry::{ChangeName, FetchChange};
-use crate::node::MemberStatus;
-use crate::replica::{Authorship, Cause, HistoryEntry};
-use crate::zone::{Name, Record, RecordType, Zone, ZoneContent, served_serial};
+use crate::history::state::HistoryFeature;
 
 /// The maximum size in bytes of a change that is sent to a member. A larger one is undone on a node that has it.
 const MAX_BYTES: usize = 8 << 20;

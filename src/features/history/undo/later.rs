@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 use std::slice;
 
+use grapevine_configuration::policy::policy_zone;
+use grapevine_configuration::tables::{Reversal, RowDelta, RowId};
+use grapevine_control::api::{ApiError, not_undone};
+use grapevine_dns::zone::{Change, Name, Record, RecordKey, RecordType, catalog_name};
+use grapevine_replication::{ChangeKind, EditTerms, HistoryEntry, Standing, change_key};
+
 use super::change::CLOCK_OFFSET_MS;
 use super::plan::{Planner, rows_of};
-use crate::api::{ApiError, not_undone};
-use crate::features::history::state::HistoryFeature;
-use crate::policy::policy_zone;
-use crate::replica::{ChangeKind, EditTerms, HistoryEntry, Standing, change_key};
-use crate::tables::{Reversal, RowDelta, RowId};
-use crate::zone::{Change, Name, Record, RecordKey, RecordType, catalog_name};
+use crate::history::state::HistoryFeature;
 
 impl HistoryFeature {
     /// The entries of a zone for the changes of users after this one, without those that were undone and their undos.

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use grapevine_configuration::cluster_state::{ZoneKind, granted_rules};
+use grapevine_control::api::{ApiError, Needs, not_undone};
+use grapevine_dns::zone::{Change, Name, Record};
+use grapevine_node::node::Part;
+use grapevine_replication::{HistoryEntry, ZoneNote, is_note, rrset_notes, zone_notes};
+
 use super::plan::Planner;
-use crate::api::{ApiError, Needs, not_undone};
-use crate::cluster_state::{ZoneKind, granted_rules};
-use crate::features::secondary::removed_properties;
-use crate::node::Part;
-use crate::replica::{HistoryEntry, ZoneNote, is_note, rrset_notes, zone_notes};
-use crate::zone::{Change, Name, Record};
+use crate::secondary::removed_properties;
 
 impl Planner<'_> {
     /// Restores the notes. It comes last, because their zone must exist, or be one of the restored `secondaries`.

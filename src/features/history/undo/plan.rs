@@ -4,26 +4,29 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
 use std::sync::Arc;
 
+use grapevine_configuration::blocking::{ClientGroup, device_rules, is_generated};
+use grapevine_configuration::cluster_state::is_disposable;
+use grapevine_configuration::local::LocalRecord;
+use grapevine_configuration::migration::{
+    PolicyRecord, converted_name, has_locked_url, is_screened, late_removal_set, moved_rows,
+};
+use grapevine_configuration::policy::{Group, Subscription, group_origin, list_origin, policy_zone};
+use grapevine_configuration::registry::TABLES;
+use grapevine_configuration::settings::ClusterSetting;
+use grapevine_configuration::system_tables::DeletedZone;
+use grapevine_configuration::tables::{Kind, Permission, RowDelta, Tables};
+use grapevine_control::api::{ApiError, Caller, Needs, Remedy, not_undone};
+use grapevine_control::cluster::versions;
+use grapevine_dns::text::and_more;
+use grapevine_dns::zone::{Change, Name, RevertedEdit, Zone, ZoneDelta, served_serial};
+use grapevine_node::node::{Part, ZoneStatus};
+use grapevine_replication::{Cause, EditOrigin, EditTerms, HistoryEntry, Hlc, change_key, is_note};
+
 use super::change::RecordedChange;
 use super::fetch::FetchedVersions;
 use super::later::drop_reverted;
-use crate::api::{ApiError, Caller, Needs, Remedy, not_undone};
-use crate::blocking::{ClientGroup, device_rules, is_generated};
-use crate::cluster::versions;
-use crate::cluster_state::is_disposable;
-use crate::features::blocking::{broken_warning, stale_warning};
-use crate::features::history::state::HistoryFeature;
-use crate::local::LocalRecord;
-use crate::migration::{PolicyRecord, converted_name, has_locked_url, is_screened, late_removal_set, moved_rows};
-use crate::node::{Part, ZoneStatus};
-use crate::policy::{Group, Subscription, group_origin, list_origin, policy_zone};
-use crate::registry::TABLES;
-use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, Hlc, change_key, is_note};
-use crate::settings::ClusterSetting;
-use crate::system_tables::DeletedZone;
-use crate::tables::{Kind, Permission, RowDelta, Tables};
-use crate::text::and_more;
-use crate::zone::{Change, Name, RevertedEdit, Zone, ZoneDelta, served_serial};
+use crate::blocking::{broken_warning, stale_warning};
+use crate::history::state::HistoryFeature;
 
 /// The inverse of a change.
 #[derive(Default)]

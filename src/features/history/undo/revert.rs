@@ -1,14 +1,15 @@
 //! The inverse of one edit of records, for `undo` and `zone undo`.
 
+use grapevine_control::api::{ApiError, Caller, not_undone};
+use grapevine_control::cluster::blocking;
+use grapevine_dns::master::rdata_to_text;
+use grapevine_dns::zone::{Change, Name, Record, RecordKey, RecordType, RevertedEdit, Zone};
+use grapevine_node::node::CommandError;
+use grapevine_replication::migration::without_alias_addresses;
+use grapevine_replication::{Cause, ChangeKind, EditTerms, HistoryEntry, Stamp, UnservedRecords, keep_changed_copies};
+
 use super::later::drop_reverted;
-use crate::api::{ApiError, Caller, not_undone};
-use crate::cluster::blocking;
-use crate::features::history::state::HistoryFeature;
-use crate::master::rdata_to_text;
-use crate::node::CommandError;
-use crate::replica::migration::without_alias_addresses;
-use crate::replica::{Cause, ChangeKind, EditTerms, HistoryEntry, Stamp, UnservedRecords, keep_changed_copies};
-use crate::zone::{Change, Name, Record, RecordKey, RecordType, RevertedEdit, Zone};
+use crate::history::state::HistoryFeature;
 
 /// The most records in a warning.
 const MAX_SHOWN: usize = 10;

@@ -4,19 +4,19 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
+use grapevine_configuration::access::Revocations;
+use grapevine_control::api::api_request::{ApiRequest, post_body};
+use grapevine_control::api::{ApiError, Caller, NEEDS_CONFIRMATION, not_undone, read};
+use grapevine_control::cluster::{request_of, source_of};
+use grapevine_control::transaction::{ChangedSet, CommitOptions, Confirmation, PartsOrigin, WarningCode};
+use grapevine_dns::zone::{catalog_name, served_serial};
+use grapevine_node::node::Transaction;
+use grapevine_replication::{ChangeKind, EditOrigin, EditSource, HistoryEntry};
 use serde::{Deserialize, Serialize};
 
 use super::change::Selector;
 use super::plan::{Plan, Planner, check_access};
-use crate::access::Revocations;
-use crate::api::api_request::{ApiRequest, post_body};
-use crate::api::{ApiError, Caller, NEEDS_CONFIRMATION, not_undone, read};
-use crate::cluster::{request_of, source_of};
-use crate::features::history::state::{Ctx, HistoryFeature};
-use crate::node::Transaction;
-use crate::replica::{ChangeKind, EditOrigin, EditSource, HistoryEntry};
-use crate::transaction::{ChangedSet, CommitOptions, Confirmation, PartsOrigin, WarningCode};
-use crate::zone::{catalog_name, served_serial};
+use crate::history::state::{Ctx, HistoryFeature};
 
 /// A request to undo a change. Without `number`, `id` and `set`, it means the newest change that a user made.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]

@@ -2,20 +2,21 @@
 
 use std::collections::BTreeMap;
 
+use grapevine_configuration::access::ZonePrivacy;
+use grapevine_configuration::cluster_state::EntryChange;
+use grapevine_configuration::policy::ListRefresh;
+use grapevine_configuration::secondary::{CatalogZone, MirroredZone};
+use grapevine_configuration::settings::SettingLog;
+use grapevine_configuration::system_tables::{DeletedZone, Irreversible};
+use grapevine_configuration::tables::{Kind, Reversal, Role, RowChange, Tables, Trouble};
+use grapevine_configuration::users::User;
+use grapevine_configuration::validation_policy::AcceptedUpstream;
+use grapevine_control::api::{ApiError, not_undone};
+use grapevine_dns::zone::Name;
+use grapevine_node::node::Part;
+use grapevine_replication::{Cause, ChangeKind, EditOrigin, HistoryEntry};
+
 use super::plan::Planner;
-use crate::access::ZonePrivacy;
-use crate::api::{ApiError, not_undone};
-use crate::cluster_state::EntryChange;
-use crate::node::Part;
-use crate::policy::ListRefresh;
-use crate::replica::{Cause, ChangeKind, EditOrigin, HistoryEntry};
-use crate::secondary::{CatalogZone, MirroredZone};
-use crate::settings::SettingLog;
-use crate::system_tables::{DeletedZone, Irreversible};
-use crate::tables::{Kind, Reversal, Role, RowChange, Tables, Trouble};
-use crate::users::User;
-use crate::validation_policy::AcceptedUpstream;
-use crate::zone::Name;
 
 impl Planner<'_> {
     /// Returns the deleted secondary zones that get their primaries back, and their content by a transfer.

@@ -3,21 +3,20 @@
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
+use grapevine_configuration::migration::has_old_forms;
+use grapevine_configuration::policy::policy_zone;
+use grapevine_configuration::registry::TABLES;
+use grapevine_control::api::api_request::{ApiRequest, post};
+use grapevine_control::api::{ApiError, Caller, not_undone, parse_origin};
+use grapevine_control::cluster::{by, id_of, request_of, source_of, versions};
+use grapevine_control::transaction::{CommitOptions, Edited, PartsOrigin, WarningCode};
+use grapevine_dns::zone::{Change, Name, RevertedEdit, catalog_name, served_serial};
+use grapevine_node::inquiry::{By, EditId, FindSerial, KnownEdit};
+use grapevine_node::node::{Part, Transaction};
+use grapevine_replication::{CatalogRows, Cause, ChangeKind, EditSource, EditTerms, HistoryEntry, Hlc};
 use serde::Deserialize;
 
-use crate::api::api_request::{ApiRequest, post};
-use crate::api::{ApiError, Caller, not_undone, parse_origin};
-use crate::cluster::{by, id_of, request_of, source_of, versions};
-use crate::features::history::state::{Ctx, HistoryFeature};
-use crate::inquiry::{By, EditId, FindSerial, KnownEdit};
-use crate::migration::has_old_forms;
-use crate::node::{Part, Transaction};
-use crate::policy::policy_zone;
-use crate::registry::TABLES;
-use crate::replica::CatalogRows;
-use crate::replica::{Cause, ChangeKind, EditSource, EditTerms, HistoryEntry, Hlc};
-use crate::transaction::{CommitOptions, Edited, PartsOrigin, WarningCode};
-use crate::zone::{Change, Name, RevertedEdit, catalog_name, served_serial};
+use crate::history::state::{Ctx, HistoryFeature};
 
 /// The changes that revert edits of a zone.
 pub(crate) struct ZoneUndo {

@@ -7,21 +7,23 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail, ensure};
+use grapevine_configuration::policy::TimeZone;
+use grapevine_configuration::users::User;
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, OrExit, ask, parse_timeout, print};
+use grapevine_control::config::{
+    ClusterValues, Config, FIRST_SETTINGS, FIRST_USER, GOSSIP_PORT, Overrides, loopback, query_age,
+};
+use grapevine_dns::net::network;
+use grapevine_io::account::ids_of;
+use grapevine_io::gossip::{AddressChoice, ClusterKey, InheritedSettings, Keyring, OwnAddress, accept_invitation};
+use grapevine_io::private_file;
 use ipnet::IpNet;
 
 use super::local_network::{free_address, private_networks};
 use super::suggestions::{Suggestion, confirm};
-use crate::account::ids_of;
-use crate::cli::{CommandFailure, ControlArgs, Exit, OrExit, ask, parse_timeout, print};
-use crate::config::{ClusterValues, Config, FIRST_SETTINGS, FIRST_USER, GOSSIP_PORT, Overrides, loopback, query_age};
-use crate::features::encryption::INVITE;
-use crate::features::service_address::{allow_service, has_service};
-use crate::features::users::{ask_new_hash, page_url};
-use crate::gossip::{AddressChoice, ClusterKey, InheritedSettings, Keyring, OwnAddress, accept_invitation};
-use crate::net::network;
-use crate::policy::TimeZone;
-use crate::private_file;
-use crate::users::User;
+use crate::encryption::INVITE;
+use crate::service_address::{allow_service, has_service};
+use crate::users::{ask_new_hash, page_url};
 
 /// The user of the package's service.
 const SERVICE_USER: &str = "grapevine";

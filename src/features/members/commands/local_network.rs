@@ -5,9 +5,8 @@ use std::net::{IpAddr, Ipv4Addr, UdpSocket};
 use std::thread::sleep;
 use std::time::Duration;
 
+use grapevine_io::netlink::links;
 use ipnet::{IpNet, Ipv4Net};
-
-use crate::netlink::links;
 
 /// How long the machines of a network may take to say that they have an address.
 const ANSWER_TIME: Duration = Duration::from_millis(500);

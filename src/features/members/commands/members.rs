@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use crate::cli::{
+use grapevine_control::cli::{
     CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ShowArgs, TextTable, ago, ask, print, print_json,
 };
-use crate::cluster::{HealthReport, STATUS};
-use crate::features::members::handlers::{FORGET_MEMBER, MEMBER_EVENTS, MEMBERS, NEW_CLUSTER};
-use crate::host::wall_ms;
-use crate::membership::{MemberEvent, MemberState};
-use crate::node::MemberStatus;
-use crate::report::DEFAULT_SITE;
+use grapevine_control::cluster::{HealthReport, STATUS};
+use grapevine_io::host::wall_ms;
+use grapevine_membership::report::DEFAULT_SITE;
+use grapevine_membership::swim::{MemberEvent, MemberState};
+use grapevine_node::node::MemberStatus;
+
+use crate::members::handlers::{FORGET_MEMBER, MEMBER_EVENTS, MEMBERS, NEW_CLUSTER};
 
 /// Lists the cluster members and their events, or removes one; the default verb is `list`
 #[derive(clap::Args, Debug)]
@@ -180,8 +181,9 @@ pub(crate) fn word(state: MemberState) -> &'static str {
 
 #[cfg(test)]
 mod tests {
+    use grapevine_membership::report::MemberHealth;
+
     use super::*;
-    use crate::report::MemberHealth;
 
     #[test]
     fn each_member_has_its_state_and_since_when() {

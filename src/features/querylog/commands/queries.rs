@@ -3,14 +3,15 @@
 use std::thread::sleep;
 use std::time::{Duration, UNIX_EPOCH};
 
-use super::time_span::{ClockTimes, SpanArgs};
-use super::traffic;
-use crate::api::ApiCall;
-use crate::cli::{
+use grapevine_control::api::ApiCall;
+use grapevine_control::cli::{
     CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, eprint, print, print_json, print_update, warn, wrap,
 };
-use crate::client::ControlClient;
-use crate::features::querylog::handlers::{KeptOnNode, QUERIES, QueriesReport, QueryLine};
+use grapevine_control::client::ControlClient;
+
+use super::time_span::{ClockTimes, SpanArgs};
+use super::traffic;
+use crate::querylog::handlers::{KeptOnNode, QUERIES, QueriesReport, QueryLine};
 
 /// The most queries that one request asks for.
 const MAX_PAGE: usize = 1000;
@@ -268,7 +269,7 @@ mod tests {
     use std::assert_matches;
 
     use super::*;
-    use crate::features::querylog::handlers::MissingQueries;
+    use crate::querylog::handlers::MissingQueries;
 
     #[test]
     fn following_reports_each_problem_and_gap_once() {

@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use anyhow::{anyhow, bail};
+use grapevine_control::cli::{CommandFailure, Exit};
+use grapevine_dns::text::span;
+use grapevine_io::host::wall_ms;
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan, ZonedDateTime};
-
-use crate::cli::{CommandFailure, Exit};
-use crate::host::wall_ms;
-use crate::text::span;
 
 /// The options that select a time range.
 #[derive(clap::Args, Debug, Default)]

@@ -1,9 +1,10 @@
 //! Statistics of queries for users, and what is missing in them.
 
+use grapevine_control::cli::{TextTable, wrap};
+
 use super::queries::count;
 use super::time_span::ClockTimes;
-use crate::cli::{TextTable, wrap};
-use crate::features::querylog::handlers::{FiguresReport, KeptOnNode};
+use crate::querylog::handlers::{FiguresReport, KeptOnNode};
 
 /// The most lines of each list.
 const MAX_ROWS: usize = 8;
@@ -65,7 +66,7 @@ pub(crate) fn render(report: &FiguresReport, time: &str) -> String {
         let is_long = name.chars().count() > MAX_NAME;
         if is_long { name.chars().take(MAX_NAME - 1).chain(['…']).collect() } else { name.to_owned() }
     };
-    let names = |counts: &[crate::features::querylog::handlers::NameCount]| -> Vec<(String, u64)> {
+    let names = |counts: &[crate::querylog::handlers::NameCount]| -> Vec<(String, u64)> {
         counts.iter().map(|count| (short(count.unicode_name.as_ref().unwrap_or(&count.name)), count.queries)).collect()
     };
     let clients = report.clients.iter().map(|client| {
@@ -107,7 +108,7 @@ pub(crate) fn render(report: &FiguresReport, time: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::features::querylog::handlers::{ClientCount, MissingQueries, NameCount, UpstreamCount};
+    use crate::querylog::handlers::{ClientCount, MissingQueries, NameCount, UpstreamCount};
 
     #[test]
     fn figures_are_three_lists_side_by_side() {

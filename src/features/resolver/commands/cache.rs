@@ -1,10 +1,11 @@
 //! `grapevine cache`: shows and removes cached answers about names outside the cluster's zones.
 
-use crate::cli::{CommandFailure, Exit, OutputArgs};
-use crate::features::resolver::handlers::{CACHED, FLUSH};
-use crate::resolution::{CachedAnswer, FlushReport};
-use crate::text::{asked_name, plural};
-use crate::zone::Name;
+use grapevine_answering::resolution::{CachedAnswer, FlushReport};
+use grapevine_control::cli::{CommandFailure, Exit, OutputArgs};
+use grapevine_dns::text::{asked_name, plural};
+use grapevine_dns::zone::Name;
+
+use crate::resolver::handlers::{CACHED, FLUSH};
 
 /// Shows or flushes entries of the resolver cache
 #[derive(clap::Subcommand, Debug)]

@@ -1,11 +1,12 @@
 //! `grapevine nta`: negative trust anchors.
 
-use crate::cli::{CommandFailure, Exit, OutputArgs, TextTable, ask_policy};
-use crate::features::resolver::negative_anchors::{ADD_ANCHOR, AddNegativeAnchor, LIST_ANCHORS, REMOVE_ANCHOR};
-use crate::host::wall_ms;
-use crate::text::span;
-use crate::validation_policy::NegativeAnchor;
-use crate::zone::Name;
+use grapevine_configuration::validation_policy::NegativeAnchor;
+use grapevine_control::cli::{CommandFailure, Exit, OutputArgs, TextTable, ask_policy};
+use grapevine_dns::text::span;
+use grapevine_dns::zone::Name;
+use grapevine_io::host::wall_ms;
+
+use crate::resolver::negative_anchors::{ADD_ANCHOR, AddNegativeAnchor, LIST_ANCHORS, REMOVE_ANCHOR};
 
 /// Manages negative trust anchors, which suspend the DNSSEC validation of a broken domain
 #[derive(clap::Subcommand, Debug)]

@@ -1,7 +1,7 @@
-//! The internal command that runs full recursion in a child process. See [`crate::recursion`].
+//! The internal command that runs full recursion in a child process. See [`grapevine_io::recursion`].
 
-use crate::cli::{CommandFailure, Exit, OrExit};
-use crate::recursion;
+use grapevine_control::cli::{CommandFailure, Exit, OrExit};
+use grapevine_io::recursion;
 
 /// Resolves queries for the node that started this process
 #[derive(clap::Args, Debug)]

@@ -2,12 +2,13 @@
 
 use std::fmt::Write;
 
-use crate::cli::{CommandFailure, Exit, OutputArgs, TextTable};
-use crate::features::resolver::handlers::RESOLVER;
-use crate::features::resolver::unsigned::ACCEPT_UNSIGNED;
-use crate::host::wall_ms;
-use crate::resolution::{ResolverReport, UpstreamProblem};
-use crate::text::span;
+use grapevine_answering::resolution::{ResolverReport, UpstreamProblem};
+use grapevine_control::cli::{CommandFailure, Exit, OutputArgs, TextTable};
+use grapevine_dns::text::span;
+use grapevine_io::host::wall_ms;
+
+use crate::resolver::handlers::RESOLVER;
+use crate::resolver::unsigned::ACCEPT_UNSIGNED;
 
 pub(crate) fn run(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let report = args.control.ask(RESOLVER)?;
@@ -52,8 +53,9 @@ fn render(report: &ResolverReport, now_ms: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use grapevine_answering::resolution::UpstreamReport;
+
     use super::*;
-    use crate::resolution::UpstreamReport;
 
     #[test]
     fn each_upstream_has_its_latency_and_failures_and_what_is_wrong_with_it() {

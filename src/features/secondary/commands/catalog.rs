@@ -1,10 +1,11 @@
 //! `grapevine zone catalog`: lists the cluster's zones for other name servers.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, ask, print, warn};
-use crate::client::ControlClient;
-use crate::cluster::{DELETE_ZONE, ZONES};
-use crate::features::secondary::catalog_request::KEEP_CATALOG;
-use crate::zone::Name;
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, ask, print, warn};
+use grapevine_control::client::ControlClient;
+use grapevine_control::cluster::{DELETE_ZONE, ZONES};
+use grapevine_dns::zone::Name;
+
+use crate::secondary::catalog_request::KEEP_CATALOG;
 
 /// Maintains a catalog zone (RFC 9432), from which BIND, Knot, NSD and PowerDNS provision zones automatically
 ///
@@ -36,7 +37,7 @@ pub(crate) fn run(args: &ZoneCatalogArgs) -> Result<Exit, CommandFailure> {
 }
 
 /// Stops to keep a catalog, and deletes it.
-pub(crate) fn end(client: &ControlClient, origin: &Name) -> Result<(), CommandFailure> {
+pub fn end(client: &ControlClient, origin: &Name) -> Result<(), CommandFailure> {
     ask(client.send(KEEP_CATALOG.with(&false).of(origin)))?;
     ask(client.send(DELETE_ZONE.of(origin)))?;
     Ok(())

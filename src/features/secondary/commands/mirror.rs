@@ -1,8 +1,9 @@
 //! `grapevine zone mirror`: serves a zone whose primary is outside the cluster.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print};
-use crate::features::secondary::handlers::{MIRROR, MIRRORS, MirrorReport, MirrorRequest};
-use crate::zone::Name;
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print};
+use grapevine_dns::zone::Name;
+
+use crate::secondary::handlers::{MIRROR, MIRRORS, MirrorReport, MirrorRequest};
 
 /// Adds a secondary zone; without arguments, lists the secondary zones
 ///

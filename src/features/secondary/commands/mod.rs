@@ -1,4 +1,4 @@
 //! The commands of this feature.
 
-pub(crate) mod catalog;
+pub mod catalog;
 pub(crate) mod mirror;

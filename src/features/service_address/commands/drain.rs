@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use grapevine_configuration::service_address::{Drain, ServiceAddress};
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, ask, print};
+use grapevine_control::client::ControlClient;
+use grapevine_control::cluster::STATUS;
+use grapevine_io::host::sleep;
 use tokio::time::Instant;
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, ask, print};
-use crate::client::ControlClient;
-use crate::cluster::STATUS;
-use crate::features::service_address::handlers::{DRAIN, DrainRequest, SERVICE_ADDRESSES};
-use crate::host::sleep;
-use crate::service_address::{Drain, ServiceAddress};
+use crate::service_address::handlers::{DRAIN, DrainRequest, SERVICE_ADDRESSES};
 
 /// How long the handover of a virtual IP may take.
 const HANDOVER_TIME: Duration = Duration::from_secs(5);

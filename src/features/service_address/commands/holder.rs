@@ -1,7 +1,7 @@
-//! The internal command that sets service addresses in a child process. See [`crate::address_holder`].
+//! The internal command that sets service addresses in a child process. See [`grapevine_failover::address_holder`].
 
-use crate::address_holder;
-use crate::cli::{CommandFailure, Exit, OrExit};
+use grapevine_control::cli::{CommandFailure, Exit, OrExit};
+use grapevine_failover::address_holder;
 
 /// Sets the service addresses of the node that started this process
 #[derive(clap::Args, Debug)]

@@ -4,17 +4,19 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::process::Command;
 
+use grapevine_configuration::service_address::{NodeSession, ServiceAddress, ServicePlan, SiteLimit, absences};
+use grapevine_configuration::settings::strings;
+use grapevine_control::cli::{
+    CommandFailure, ControlArgs, Exit, OrExit, OutputArgs, ShowArgs, TextTable, ago, ask, print,
+};
+use grapevine_control::client::ControlClient;
+use grapevine_io::host::wall_ms;
 use ipnet::IpNet;
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, OrExit, OutputArgs, ShowArgs, TextTable, ago, ask, print};
-use crate::client::ControlClient;
-use crate::features::service_address::conflicts::about_conflicts;
-use crate::features::service_address::handlers::SERVICE_ADDRESSES;
-use crate::features::service_address::losses::{PREFIXES, SITES};
-use crate::features::settings::{CHANGE_SETTING, ChangeSetting, SERVICE, SETTINGS, addresses, change_as};
-use crate::host::wall_ms;
-use crate::service_address::{NodeSession, ServiceAddress, ServicePlan, SiteLimit, absences};
-use crate::settings::strings;
+use crate::service_address::conflicts::about_conflicts;
+use crate::service_address::handlers::SERVICE_ADDRESSES;
+use crate::service_address::losses::{PREFIXES, SITES};
+use crate::settings::{CHANGE_SETTING, ChangeSetting, SERVICE, SETTINGS, addresses, change_as};
 
 /// The part of the package's service that lets the node set addresses, and where systemd reads it.
 const DROP_IN: &str = "/usr/share/grapevine/service-addresses.conf";
@@ -237,8 +239,9 @@ fn permit() -> Result<Exit, CommandFailure> {
 
 #[cfg(test)]
 mod tests {
+    use grapevine_configuration::service_address::{AbsentNode, AddressHolder, OtherMachine};
+
     use super::*;
-    use crate::service_address::{AbsentNode, AddressHolder, OtherMachine};
 
     #[test]
     fn each_address_has_its_holder_and_the_next_one() {

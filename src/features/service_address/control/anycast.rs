@@ -5,6 +5,14 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use grapevine_configuration::service_address::Role;
+use grapevine_failover::address_holder::{AnycastHandle, AnycastOrders, RouteProbe};
+use grapevine_failover::bgp::{AnnouncerEffect, COVER_MS, Candidate, RouteOffer, Situation};
+use grapevine_failover::route_announcer::{Offers, RouteAnnouncer, RouterLinks};
+use grapevine_io::host::wall_ms;
+use grapevine_io::netlink::{self, route_to};
+use grapevine_io::ports::publish;
+use grapevine_node::inquiry::{KeepAnnouncing, KeepAnnouncingFor, MemberRequest};
 use ipnet::IpNet;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -12,14 +20,6 @@ use tokio::time::Instant;
 
 use super::members::Members;
 use super::part::ServicePart;
-use crate::address_holder::{AnycastHandle, AnycastOrders, RouteProbe};
-use crate::bgp::{AnnouncerEffect, COVER_MS, Candidate, RouteOffer, Situation};
-use crate::host::wall_ms;
-use crate::inquiry::{KeepAnnouncing, KeepAnnouncingFor, MemberRequest};
-use crate::netlink::{self, route_to};
-use crate::ports::publish;
-use crate::route_announcer::{Offers, RouteAnnouncer, RouterLinks};
-use crate::service_address::Role;
 
 /// How long routers may take to remove a withdrawn route. Until then the node counts as serving it.
 const AFTERGLOW: Duration = Duration::from_millis(300);

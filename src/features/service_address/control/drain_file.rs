@@ -3,13 +3,12 @@
 use std::io::ErrorKind;
 use std::time::Duration;
 
+use grapevine_failover::address_holder::HolderState;
+use grapevine_io::host::spawn_blocking;
+use grapevine_io::pace::next_poll;
+use grapevine_io::ports::publish;
 use tokio::task::JoinSet;
 use tokio::time::sleep_until;
-
-use crate::address_holder::HolderState;
-use crate::host::spawn_blocking;
-use crate::pace::next_poll;
-use crate::ports::publish;
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 

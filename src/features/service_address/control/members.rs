@@ -6,20 +6,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use grapevine_configuration::service_address::{NodeLans, ServiceReport};
+use grapevine_control::cluster::{ANSWER_TIME, others};
+use grapevine_failover::bgp::{Candidate, HOLD_DOWN};
+use grapevine_io::pace::next_poll;
+use grapevine_io::ports::{RecentStatus, StatusScope, publish};
+use grapevine_membership::readiness::Readiness;
+use grapevine_membership::swim::MemberState;
+use grapevine_node::inquiry::ServiceStates;
+use grapevine_node::node::{MemberStatus, NodeStatus};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use super::part::ServicePart;
-use crate::bgp::{Candidate, HOLD_DOWN};
-use crate::cluster::{ANSWER_TIME, others};
-use crate::inquiry::ServiceStates;
-use crate::membership::MemberState;
-use crate::node::{MemberStatus, NodeStatus};
-use crate::pace::next_poll;
-use crate::ports::{RecentStatus, StatusScope, publish};
-use crate::readiness::Readiness;
-use crate::service_address::{NodeLans, ServiceReport};
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// For this long after the first address, members are queried on every check. Nodes that start together spread the

@@ -19,6 +19,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::service_address::{Role, ServiceReport, ServiceState};
+use grapevine_failover::address_holder::{AddressPermission, HolderPorts, HolderState, HolderThread};
+use grapevine_io::pace::next_poll;
+use grapevine_io::ports::publish;
+use grapevine_io::serve::{LaterListeners, Listener};
+use grapevine_membership::readiness::ReadinessState;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
@@ -27,12 +33,6 @@ use self::anycast::Anycast;
 use self::members::MemberWatch;
 use self::roles::Roles;
 use self::self_check::SelfChecks;
-use crate::address_holder::{AddressPermission, HolderPorts, HolderState, HolderThread};
-use crate::pace::next_poll;
-use crate::ports::publish;
-use crate::readiness::ReadinessState;
-use crate::serve::{LaterListeners, Listener};
-use crate::service_address::{Role, ServiceReport, ServiceState};
 pub(super) use part::ServicePart;
 
 /// How often the decisions are made.

@@ -9,16 +9,15 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::join_all;
+use grapevine_configuration::service_address::Role;
+use grapevine_control::cluster::others;
+use grapevine_failover::address_holder::{HolderState, is_answered};
+use grapevine_io::late_address::is_here;
+use grapevine_io::netlink::links;
+use grapevine_io::ports::{StatusHandle, publish};
+use grapevine_membership::readiness::ReadinessState;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
-
-use crate::address_holder::{HolderState, is_answered};
-use crate::cluster::others;
-use crate::late_address::is_here;
-use crate::netlink::links;
-use crate::ports::{StatusHandle, publish};
-use crate::readiness::ReadinessState;
-use crate::service_address::Role;
 
 /// The time of a round of queries. Machines in a LAN answer much sooner.
 const ROUND: Duration = Duration::from_millis(400);

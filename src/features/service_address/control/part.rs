@@ -3,17 +3,17 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
+use grapevine_control::cluster::{Cluster, Parts, Process};
+use grapevine_control::config::Config;
+use grapevine_failover::address_holder::HolderState;
+use grapevine_failover::route_announcer::RouteState;
+use grapevine_io::gossip::Secrets;
+use grapevine_io::metrics::Metrics;
+use grapevine_io::resolver::ResolverSlot;
+use grapevine_io::serve::LaterListeners;
 use tokio::sync::mpsc;
 
-use crate::address_holder::HolderState;
-use crate::cluster::{Cluster, Parts, Process};
-use crate::config::Config;
-use crate::features::service_address::state::ServiceAddressFeature;
-use crate::gossip::Secrets;
-use crate::metrics::Metrics;
-use crate::resolver::ResolverSlot;
-use crate::route_announcer::RouteState;
-use crate::serve::LaterListeners;
+use crate::service_address::state::ServiceAddressFeature;
 
 /// The channels to the rest of the node.
 pub(crate) struct ServicePart {
@@ -37,7 +37,7 @@ pub(crate) struct ServicePart {
 
 /// The port of the gossip sockets.
 #[derive(Clone, Copy)]
-pub(crate) struct GossipPort(pub(crate) u16);
+pub struct GossipPort(pub u16);
 
 impl ServicePart {
     pub(crate) fn new(feature: &ServiceAddressFeature, config: &Config, parts: &Parts) -> ServicePart {

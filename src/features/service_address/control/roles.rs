@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::EntryChange;
+use grapevine_configuration::service_address::{AddressKind, NodeLans, Role, ServicePlan};
+use grapevine_configuration::tables::RowChange;
+use grapevine_io::netlink::{Link, links};
+use grapevine_membership::readiness::ReadinessState;
+use grapevine_node::node::Command;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::members::Members;
 use super::part::ServicePart;
-use crate::cluster_state::EntryChange;
-use crate::netlink::{Link, links};
-use crate::node::Command;
-use crate::readiness::ReadinessState;
-use crate::service_address::{AddressKind, NodeLans, Role, ServicePlan};
-use crate::tables::RowChange;
 
 /// How often the machine's interfaces are read, and kinds are stored.
 const LOOK_EVERY: Duration = Duration::from_secs(1);

@@ -8,15 +8,15 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use grapevine_configuration::cluster_state::ZoneOperation;
+use grapevine_configuration::service_address::ServiceState;
+use grapevine_dns::zone::Name;
+use grapevine_failover::address_holder::{AnycastHandle, LoopbackAddresses, ask_itself};
+use grapevine_io::ports::publish;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
 use super::part::ServicePart;
-use crate::address_holder::{AnycastHandle, LoopbackAddresses, ask_itself};
-use crate::cluster_state::ZoneOperation;
-use crate::ports::publish;
-use crate::service_address::ServiceState;
-use crate::zone::Name;
 
 const ASK_EVERY: Duration = Duration::from_millis(500);
 /// How often a failed virtual IP is tested, and for how long. Programs on this machine reach only this node there

@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use grapevine_failover::election::{UpstreamTest, unresolved};
+use grapevine_io::pace::next_poll;
+use grapevine_node::inquiry::ProbeUpstreams;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
 use super::members::Members;
 use super::part::ServicePart;
-use crate::inquiry::ProbeUpstreams;
-use crate::pace::next_poll;
-use crate::service_address::{UpstreamTest, unresolved};
 
 /// How often the upstreams' state is read, and the pause between two rounds of tests.
 const LOOK_EVERY: Duration = Duration::from_millis(250);

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use grapevine_control::cli::{CommandFailure, Exit, OutputArgs, ask};
 use serde_json::Number;
-
-use crate::cli::{CommandFailure, Exit, OutputArgs, ask};
 
 pub(crate) fn run(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let page = ask(args.control.client()?.metrics())?;

@@ -2,17 +2,20 @@
 
 use std::fmt::Write;
 
-use crate::cli::{Colour, CommandFailure, ControlArgs, Exit, JsonArgs, ask, held, paint, print, print_json, wrap};
-use crate::client::ControlClient;
-use crate::cluster::{Problem, STATUS, Status};
-use crate::features::members::commands::members;
-use crate::features::status::handlers::SUMMARY;
-use crate::features::users::session::SESSION;
-use crate::features::zones::commands::list;
-use crate::host::wall_ms;
-use crate::report::HeldOn;
-use crate::service_address::ServiceAddress;
-use crate::text::span;
+use grapevine_configuration::service_address::ServiceAddress;
+use grapevine_control::cli::{
+    Colour, CommandFailure, ControlArgs, Exit, JsonArgs, ask, held, paint, print, print_json, wrap,
+};
+use grapevine_control::client::ControlClient;
+use grapevine_control::cluster::{Problem, STATUS, Status};
+use grapevine_dns::text::span;
+use grapevine_io::host::wall_ms;
+use grapevine_membership::report::HeldOn;
+
+use crate::members::commands::members;
+use crate::status::handlers::SUMMARY;
+use crate::users::session::SESSION;
+use crate::zones::commands::list;
 
 /// The most nodes that are named as announcing an address.
 const MAX_NAMES: usize = 8;

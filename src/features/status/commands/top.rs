@@ -5,12 +5,15 @@ use std::io::IsTerminal;
 use std::thread::sleep;
 use std::time::Duration;
 
+use grapevine_control::cli::{
+    CommandFailure, ControlArgs, Exit, TextTable, ago, ask, parse_timeout, print, print_update, wrap,
+};
+use grapevine_control::cluster::{HealthReport, STATUS, Status};
+use grapevine_io::host::wall_ms;
+
 use super::status::glance;
-use crate::cli::{CommandFailure, ControlArgs, Exit, TextTable, ago, ask, parse_timeout, print, print_update, wrap};
-use crate::cluster::{HealthReport, STATUS, Status};
-use crate::features::querylog::commands::traffic;
-use crate::features::querylog::{FIGURES, SpanArgs};
-use crate::host::wall_ms;
+use crate::querylog::commands::traffic;
+use crate::querylog::{FIGURES, SpanArgs};
 
 /// The control sequences that begin at the upper left corner, and that remove the rest of the screen.
 const TO_START: &str = "\x1b[H";
@@ -86,10 +89,10 @@ fn render(status: &Status, before: &Status, now_ms: u64) -> String {
         let health = status.overview.health.get(&member.name);
         table.row([
             member.name.clone(),
-            crate::features::members::word(member.state).to_owned(),
+            crate::members::word(member.state).to_owned(),
             rates.get(member.name.as_str()).map_or("-".to_owned(), ToString::to_string),
             health.map_or("-".to_owned(), |report| ago(report.health.started_ms, now_ms)),
-            crate::features::members::zones_of(member).to_owned(),
+            crate::members::zones_of(member).to_owned(),
         ]);
     }
     format!("{}\n{}", glance(status, now_ms, false), table.render())

@@ -1,8 +1,9 @@
 //! `grapevine ca`: the certificate authority of the web console.
 
-use crate::cli::{CommandFailure, Exit, OutputArgs, warn};
-use crate::cluster::STATUS;
-use crate::features::users::certificate::CERTIFICATE;
+use grapevine_control::cli::{CommandFailure, Exit, OutputArgs, warn};
+use grapevine_control::cluster::STATUS;
+
+use crate::users::certificate::CERTIFICATE;
 
 /// Exports the certificate authority (CA) of the web console
 #[derive(clap::Subcommand, Debug)]

@@ -2,9 +2,10 @@
 
 use std::io::{BufRead, IsTerminal};
 
-use crate::cli::{CommandFailure, Exit, OrExit, eprint};
-use crate::features::users::password::hash_password;
-use crate::host::simulation;
+use grapevine_control::cli::{CommandFailure, Exit, OrExit, eprint};
+use grapevine_io::host::simulation;
+
+use crate::users::password::hash_password;
 
 /// The hash of a user's new password. Only that leaves this process.
 pub(crate) fn ask_new_hash(name: &str) -> Result<String, CommandFailure> {

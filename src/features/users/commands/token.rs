@@ -1,11 +1,14 @@
 //! `grapevine token`: tokens for the HTTP interface.
 
-use crate::access::CredentialKind;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ShowArgs, print, print_json, warn};
-use crate::features::access::commands::credentials;
-use crate::features::access::revoke;
-use crate::features::users::token::{ADD_TOKEN, AddToken, REMOVE_TOKEN, TOKENS};
-use crate::users::TokenScope;
+use grapevine_configuration::access::CredentialKind;
+use grapevine_configuration::users::TokenScope;
+use grapevine_control::cli::{
+    CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ShowArgs, print, print_json, warn,
+};
+
+use crate::access::commands::credentials;
+use crate::access::revoke;
+use crate::users::token::{ADD_TOKEN, AddToken, REMOVE_TOKEN, TOKENS};
 
 /// Manages API tokens, which are valid on every node
 #[derive(clap::Subcommand, Debug)]

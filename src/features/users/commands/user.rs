@@ -2,13 +2,14 @@
 
 use std::net::SocketAddr;
 
+use grapevine_configuration::users::UserScope;
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, OutputArgs, ShowArgs, TextTable, ago, print, warn};
+use grapevine_control::cluster::STATUS;
+use grapevine_io::host::wall_ms;
+
 use super::password::ask_new_hash;
-use crate::cli::{CommandFailure, ControlArgs, Exit, OutputArgs, ShowArgs, TextTable, ago, print, warn};
-use crate::cluster::STATUS;
-use crate::features::access::revoke;
-use crate::features::users::handlers::{ADD_USER, CHANGE_USER, REMOVE_USER, SetUser, USERS, UserReport};
-use crate::host::wall_ms;
-use crate::users::UserScope;
+use crate::access::revoke;
+use crate::users::handlers::{ADD_USER, CHANGE_USER, REMOVE_USER, SetUser, USERS, UserReport};
 
 /// Manages the users of the web console; every node accepts all of them
 #[derive(clap::Subcommand, Debug)]

@@ -1,9 +1,10 @@
 //! `grapevine zone adopt`: turns a zone that was made elsewhere into one that is edited here.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, warn, wrap};
-use crate::features::secondary::Adopted;
-use crate::features::zones::adopt::{ADOPT_ZONE, AdoptZone};
-use crate::zone::Name;
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, warn, wrap};
+use grapevine_dns::zone::Name;
+
+use crate::secondary::Adopted;
+use crate::zones::adopt::{ADOPT_ZONE, AdoptZone};
 
 /// Makes a secondary or pre-signed zone editable in this cluster
 ///

@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use grapevine_control::cli::{CommandFailure, Exit, JsonArgs};
+use grapevine_dns::master::{Diagnostic, Level, ZoneFile};
+use grapevine_dns::text::plural;
+use grapevine_dns::zone::Name;
 use serde::Serialize;
 
 use super::files::{ZoneFileArgs, include, read};
-use crate::cli::{CommandFailure, Exit, JsonArgs};
-use crate::master::{Diagnostic, Level, ZoneFile};
-use crate::text::plural;
-use crate::zone::Name;
 
 /// Checks zone files offline, and reports all errors
 #[derive(clap::Args, Debug)]

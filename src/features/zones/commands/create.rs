@@ -2,12 +2,15 @@
 
 use std::time::Duration;
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, os_user, print, print_edit, warn};
-use crate::cluster::{STATUS, ZONES};
-use crate::features::zones::declare::{DECLARE_ZONE, DeclareRequest};
-use crate::features::zones::template::{TemplateError, address_of, check_origin, content, is_usual, named};
-use crate::master::PRIVATE_LINE;
-use crate::node::WaitFor;
+use grapevine_control::cli::{
+    CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, os_user, print, print_edit, warn,
+};
+use grapevine_control::cluster::{STATUS, ZONES};
+use grapevine_dns::master::PRIVATE_LINE;
+use grapevine_node::node::WaitFor;
+
+use crate::zones::declare::{DECLARE_ZONE, DeclareRequest};
+use crate::zones::template::{TemplateError, address_of, check_origin, content, is_usual, named};
 
 /// How long to wait until all members have the zone.
 const WAIT: Duration = Duration::from_secs(5);

@@ -1,10 +1,11 @@
 //! `grapevine zone approve` and `grapevine zone reject`: decide about a held file, on this node or another.
 
-use crate::api::ApiCall;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, warn};
-use crate::cluster::DecisionReport;
-use crate::features::zones::decide::decision_request;
-use crate::report::Decision;
+use grapevine_control::api::ApiCall;
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, warn};
+use grapevine_control::cluster::DecisionReport;
+use grapevine_membership::report::Decision;
+
+use crate::zones::decide::decision_request;
 
 /// A zone with a held file; `grapevine status` lists them
 #[derive(clap::Args, Debug)]

@@ -1,8 +1,9 @@
 //! `grapevine zone remove`: deletes a zone on every node.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, wrap};
-use crate::cluster::{DELETE_ZONE, Deleted, ZoneReport};
-use crate::features::zones::handlers::ZONE;
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, wrap};
+use grapevine_control::cluster::{DELETE_ZONE, Deleted, ZoneReport};
+
+use crate::zones::handlers::ZONE;
 
 /// Removes a zone from every node
 ///

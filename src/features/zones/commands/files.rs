@@ -1,17 +1,16 @@
 //! Zone files on the command line.
 
 use std::collections::BTreeSet;
-use std::io::Read;
+use std::fs;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use anyhow::{anyhow, bail};
-
-use crate::cli::{CommandFailure, Exit, eprint};
-use crate::files::{MAX_FILE_BYTES, has_soa, list, origin_of, read_text, stated_origin, view_of_directory};
-use crate::master::stated_view;
-use crate::named_file;
-use crate::zone::{Name, ViewName};
+use grapevine_control::cli::{CommandFailure, Exit, eprint};
+use grapevine_dns::master::stated_view;
+use grapevine_dns::zone::{Name, ViewName};
+use grapevine_io::files::{MAX_FILE_BYTES, has_soa, list, origin_of, read_text, stated_origin, view_of_directory};
+use grapevine_io::named_file;
 
 /// The zone files.
 #[derive(clap::Args, Debug)]
@@ -111,7 +110,7 @@ fn is_stdin(path: &Path) -> bool {
 }
 
 /// The text of a file to check. Unlike an included file it can be a pipe.
-pub(crate) fn read(path: &Path) -> io::Result<Vec<u8>> {
+pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     if is_stdin(path) { named_file::read_stdin(MAX_FILE_BYTES) } else { named_file::read(path, MAX_FILE_BYTES) }
 }
 
@@ -141,12 +140,12 @@ fn expand(paths: &[PathBuf], views: &BTreeSet<ViewName>) -> Result<Vec<PathBuf>,
 }
 
 /// The text of an included file.
-pub(crate) fn include(path: &str) -> Result<Vec<u8>, String> {
+pub fn include(path: &str) -> Result<Vec<u8>, String> {
     read_text(Path::new(path)).map_err(|error| error.to_string())
 }
 
 /// The zone of a file, according to the file's name.
-pub(crate) fn origin_by_name(path: &Path) -> anyhow::Result<Name> {
+pub fn origin_by_name(path: &Path) -> anyhow::Result<Name> {
     let advice = "name it <origin>.zone, or give --origin NAME";
     if is_stdin(path) {
         bail!("standard input has no name: give --origin NAME");

@@ -1,12 +1,13 @@
 //! `grapevine zone list`: lists the zones that a node serves, or shows one of them in detail.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, held, wrap};
-use crate::cluster::{ZONES, ZoneReport};
-use crate::features::zones::handlers::ZONE;
-use crate::host::wall_ms;
-use crate::node::ZoneStatus;
-use crate::text::plural;
-use crate::zone::Name;
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, held, wrap};
+use grapevine_control::cluster::{ZONES, ZoneReport};
+use grapevine_dns::text::plural;
+use grapevine_dns::zone::Name;
+use grapevine_io::host::wall_ms;
+use grapevine_node::node::ZoneStatus;
+
+use crate::zones::handlers::ZONE;
 
 /// How many characters of a digest are shown. They are enough to see a difference.
 const DIGEST_SHOWN: usize = 12;

@@ -1,8 +1,9 @@
 //! `grapevine zone set`: makes a zone private or public.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, warn};
-use crate::features::zones::privacy::{PrivacyReport, PrivacyRequest, SET_PRIVACY, without_clients};
-use crate::zone::Name;
+use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, warn};
+use grapevine_dns::zone::Name;
+
+use crate::zones::privacy::{PrivacyReport, PrivacyRequest, SET_PRIVACY, without_clients};
 
 /// Makes a zone private or public
 ///

@@ -3,15 +3,17 @@
 use std::path::PathBuf;
 
 use anyhow::Context;
+use grapevine_control::cli::{
+    CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, WaitArgs, ZoneArg, os_user, print_edit,
+};
+use grapevine_control::cluster::BLAME;
+use grapevine_dns::master::{Verb, parse_ttl};
+use grapevine_dns::text::decoded;
+use grapevine_dns::zone::rdata::{Field, shape};
+use grapevine_dns::zone::{Name, RecordType};
+use grapevine_io::named_file;
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, WaitArgs, ZoneArg, os_user, print_edit};
-use crate::cluster::BLAME;
-use crate::features::zones::records::{EDIT_RECORDS, RecordVerb, RecordsRequest};
-use crate::master::{Verb, parse_ttl};
-use crate::named_file;
-use crate::text::decoded;
-use crate::zone::rdata::{Field, shape};
-use crate::zone::{Name, RecordType};
+use crate::zones::records::{EDIT_RECORDS, RecordVerb, RecordsRequest};
 
 /// The most bytes of lines. The node takes fewer, and says how many.
 const MAX_LINES: u64 = 64 << 20;
@@ -212,7 +214,7 @@ fn quoted(word: &str) -> String {
 }
 
 fn ttl(text: &str) -> anyhow::Result<u32> {
-    let ttl = parse_ttl(text.as_bytes()).filter(|ttl| *ttl <= crate::master::MAX_TTL);
+    let ttl = parse_ttl(text.as_bytes()).filter(|ttl| *ttl <= grapevine_dns::master::MAX_TTL);
     ttl.context("a TTL is a number of seconds, or like 1h30m")
 }
 

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use super::list::same_on;
-use crate::cli::{
+use grapevine_control::cli::{
     CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, parse_timeout, print, print_json, save_is_held,
 };
-use crate::features::zones::wait::Condition;
+
+use super::list::same_on;
+use crate::zones::wait::Condition;
 
 /// Waits until a zone meets all given conditions at once
 ///

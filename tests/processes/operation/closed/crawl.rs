@@ -7,7 +7,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use grapevine::features::route_table;
+use grapevine_daemon::features::route_table;
 use hickory_server::proto::rr::RecordType;
 use serde_json::Value;
 

@@ -6,7 +6,7 @@ use std::os::unix::fs::{PermissionsExt, chown};
 use std::os::unix::net::UnixListener;
 use std::path::Path;
 
-use grapevine::features::users::hash_password;
+use grapevine_features::users::hash_password;
 
 use crate::support::harness::*;
 

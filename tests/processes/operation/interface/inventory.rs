@@ -94,7 +94,7 @@ fn settings(worked: &Worked, lines: &mut Vec<String>) {
 
 /// The routes with their methods, which the server lists if a request has another one.
 fn routes<'a>(worked: &Worked, promised: impl Iterator<Item = &'a String>, lines: &mut Vec<String>) {
-    let written = grapevine::features::route_table().into_iter().map(|(_, path)| path);
+    let written = grapevine_daemon::features::route_table().into_iter().map(|(_, path)| path);
     let known = promised.filter_map(|line| line.strip_prefix("http ")?.split(' ').nth(1).map(ToOwned::to_owned));
     let routes: BTreeSet<String> = written.map(without_names).chain(known).collect();
     for route in routes {

@@ -6,8 +6,8 @@ use std::net::SocketAddr;
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 
-use grapevine::features::users::hash_password;
-use grapevine::users::Token;
+use grapevine_configuration::users::Token;
+use grapevine_features::users::hash_password;
 use serde_json::{Value, json};
 
 use super::SCOPES;
@@ -209,7 +209,8 @@ impl Planted {
         let aliases = ["to-catalog", "to-policy", "flattened"].map(|label| format!("{label}.{ORIGIN}"));
         let others =
             ["paid", "paid.rpz-list.rpz", "kids.rpz-group.rpz", "games.example", "nas.lan.rpz"].map(str::to_owned);
-        let tables = Vec::from_iter(grapevine::registry::TABLES.listed().map(|schema| schema.table.to_owned()));
+        let tables =
+            Vec::from_iter(grapevine_configuration::registry::TABLES.listed().map(|schema| schema.table.to_owned()));
         [&internal[..], &aliases, &others, &tables].concat()
     }
 

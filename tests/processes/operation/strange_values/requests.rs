@@ -57,7 +57,8 @@ pub(super) fn try_all(node: &Node, values: &Values, rng: &mut StdRng) -> Vec<Str
         })
         .collect();
     // The API of PowerDNS has a description of its own.
-    let of_powerdns = grapevine::features::route_table().into_iter().filter(|(_, path)| path.starts_with("/api"));
+    let of_powerdns =
+        grapevine_daemon::features::route_table().into_iter().filter(|(_, path)| path.starts_with("/api"));
     let of_powerdns = Vec::from_iter(of_powerdns.map(|(method, path)| (method.to_lowercase(), path)));
     requests.extend(of_powerdns.iter().map(|(method, path)| (method.as_str(), *path, Value::Null)));
     requests.sort_by_key(|(method, path, _)| *method == "delete" || path.ends_with("/delete"));

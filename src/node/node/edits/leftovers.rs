@@ -1,0 +1,40 @@
+//! Removes the comments, metadata and access rules that were written concurrently with the deletion of a zone, so that a new zone
+//! with its name does not inherit them. Until then they stay, for an undo of the deletion.
+
+use grapevine_configuration::access::Rule;
+use grapevine_configuration::cluster_state::{EntryChange, granted_rules};
+use grapevine_configuration::tables::RowChange;
+use grapevine_dns::zone::{Change, Name};
+use grapevine_replication::{EditSource, ZoneNote, change_notes, rrset_notes, zone_notes};
+
+use crate::node::state::NodeState;
+use crate::node::{CommandError, Severity};
+
+impl NodeState {
+    /// The removal of the rules that these notes of a deleted zone have granted.
+    pub(super) fn leftover_rules(&mut self, origin: &Name, notes: &[ZoneNote], dry_run: bool) -> EntryChange {
+        let mut rules = granted_rules(origin, notes);
+        rules.retain(|rule| self.tables().get::<Rule>(rule).is_some());
+        for rule in rules.iter().filter(|_| !dry_run) {
+            let message = format!("the access rule `{rule}` is removed, because its zone was deleted");
+            self.out.report(Severity::Warn, message);
+        }
+        EntryChange::Rows(rules.iter().map(|rule| RowChange::discard::<Rule>(rule)).collect())
+    }
+
+    /// The changes of the catalog for a zone that is not created by a transaction, which has a part for the notes.
+    pub(super) fn remove_leftovers(&mut self, origin: &Name, source: &EditSource) -> Result<Vec<Change>, CommandError> {
+        if !self.is_new(origin) || self.replica.catalog().stub(origin).is_none() {
+            return Ok(Vec::new());
+        }
+        let zones = self.served();
+        let notes = [zone_notes(&zones, origin), rrset_notes(&zones, origin)].concat();
+        if notes.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut entries = self.entry_draft(&zones, source);
+        entries.apply(&self.leftover_rules(origin, &notes, false))?;
+        let (rules, _) = entries.finish()?;
+        Ok([rules, change_notes(origin, &notes, &[])].concat())
+    }
+}

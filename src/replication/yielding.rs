@@ -1,0 +1,103 @@
+//! Zones that a node imported from its files before it knew its cluster. As long as nobody edits one, it yields to that cluster.
+//!
+//! The batch that lists such zones also adds a note to the catalog. The zones of a cluster that was started because no other could be
+//! found are *tentative* until a user edits anything. Such a zone yields to a deletion, and to another incarnation unless that is
+//! tentative and younger. A zone that was *copied* from a file with a marker has a note with the file's serial, and yields to a newer
+//! deletion. All nodes stop serving a zone that yields, and one removes it from the catalog.
+//!
+//! A copy also loses to an incarnation that is newer than its file, whether it was edited or not. It stays listed as a conflict,
+//! because a marker does not show whether a user has changed the file.
+
+use grapevine_dns::zone::{Change, Name, Record, RecordKey, RecordType, Zone, rdata};
+
+use crate::catalog::{TTL, below_ext, change_catalog_notes, zone_label};
+use crate::{Catalog, EditOrigin, ListedZone, NoteKind, Replica, Stamp, ZoneReplica};
+
+/// The note that a zone is copied from a file with a marker.
+pub fn copy_note(content: &Zone) -> Change {
+    let (owner, rdata) = (copy_note_owner(content.origin()), rdata::txt(&[content.soa().serial.to_string()]));
+    Change::Add(Record { owner, rtype: RecordType::TXT, ttl: TTL, rdata })
+}
+
+fn copy_note_owner(origin: &Name) -> Name {
+    below_ext("copied").child(zone_label(origin).as_bytes()).expect("a short name")
+}
+
+impl Replica {
+    /// Whether an incarnation yields.
+    pub(super) fn yields(&self, member: &ListedZone) -> bool {
+        let stub = self.catalog().stub(&member.origin);
+        let mut others = self.catalog().of(&member.origin).filter(|other| other.incarnation != member.incarnation);
+        let is_unedited = |zone: &&ZoneReplica| zone.state().version().total() == 1;
+        if !self.listed_zone(member.incarnation).as_ref().is_some_and(is_unedited) {
+            return false;
+        }
+        let is_tentative = |member: &ListedZone| {
+            self.listed_zone(member.incarnation).as_ref().is_none_or(is_unedited)
+                && self.note_of(member, &NoteKind::Tentative.owner()).is_some()
+        };
+        (stub.is_some() || others.any(|other| !is_tentative(other) || self.since(other) < self.since(member)))
+            && is_tentative(member)
+            || stub.is_some_and(|stub| self.copied_at(member).is_some_and(|serial| stub.serial >= serial))
+    }
+
+    /// Whether an incarnation was copied from a file that is older than another incarnation. Of two copies, the one that was
+    /// listed first is the original.
+    pub fn is_outdated_copy(&self, zone: &ZoneReplica) -> bool {
+        let Some(copy) = self.catalog().get(zone.state().incarnation()) else { return false };
+        let Some(serial) = self.copied_at(copy) else { return false };
+        let is_original = |it: &&ListedZone| self.copied_at(it).is_none() || self.since(it) < self.since(copy);
+        let originals = self.catalog().of(&copy.origin).filter(is_original);
+        originals.filter_map(|it| self.listed_zone(it.incarnation)).any(|it| it.state().serial() >= serial)
+    }
+
+    /// The serial of the file that an incarnation was copied from.
+    fn copied_at(&self, member: &ListedZone) -> Option<u64> {
+        self.note_of(member, &copy_note_owner(&member.origin))?.parse().ok()
+    }
+
+    /// When an incarnation was first listed.
+    fn since(&self, member: &ListedZone) -> Option<Stamp> {
+        self.catalog_state().stamps(&member.listing()).iter().min().copied()
+    }
+
+    /// The incarnations of a name that yield.
+    pub(super) fn yielding(&self, origin: &Name) -> impl Iterator<Item = &ListedZone> {
+        self.catalog().of(origin).filter(|member| self.yields(member))
+    }
+
+    /// Whether the incarnation that was last removed from the catalog has yielded to another. A replacement adds a listing with
+    /// the same batch, and a user's removal is not the system's.
+    pub fn has_yielded(&self, origin: &Name) -> bool {
+        let is_listing =
+            |key: &RecordKey| Catalog::member(&key.owner, key.rtype, &key.rdata).is_some_and(|it| it.origin == *origin);
+        let mut batches = self.catalog_zone().newest_batches();
+        let removal = batches.find(|batch| batch.removes.iter().any(|(key, _)| is_listing(key)));
+        removal.is_some_and(|batch| batch.adds.is_empty() && batch.source.origin == EditOrigin::System)
+            && self.catalog().of(origin).next().is_some()
+    }
+
+    /// A note at this name, if every batch that lists an incarnation has added one. Several nodes can import the same file.
+    fn note_of(&self, member: &ListedZone, owner: &Name) -> Option<String> {
+        let notes = self.catalog_state().rrset(owner, RecordType::TXT)?.records;
+        let listed = self.catalog_state().stamps(&member.listing());
+        let added = listed.iter().map(|stamp| notes.iter().find(|note| note.stamps.contains(stamp)));
+        rdata::joined_strings(added.collect::<Option<Vec<_>>>()?.first()?.rdata.as_wire())
+    }
+
+    /// The changes after which no known incarnation of a zone yields.
+    pub(super) fn end_yielding(&self, origin: &Name) -> impl Iterator<Item = Change> {
+        let tentative = change_catalog_notes(NoteKind::Tentative, &self.notes(NoteKind::Tentative), &[]);
+        tentative.into_iter().chain(self.remove_copy_notes(origin))
+    }
+
+    pub(super) fn remove_copy_notes(&self, origin: &Name) -> impl Iterator<Item = Change> {
+        self.catalog_state().remove_texts(copy_note_owner(origin))
+    }
+
+    /// The notes of one kind.
+    pub fn notes(&self, kind: NoteKind) -> Vec<String> {
+        let notes = self.catalog_state().rdatas(&kind.owner(), RecordType::TXT);
+        notes.iter().filter_map(|note| rdata::joined_strings(note.as_wire())).collect()
+    }
+}
