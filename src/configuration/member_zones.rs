@@ -12,7 +12,7 @@ use grapevine_replication::{NoteKind, catalog_notes, is_deleted};
 
 use crate::cluster_state::ClusterSnapshot;
 use crate::policy::policy_zone;
-use crate::secondary::MirroredZone;
+use crate::secondary::SecondaryZone;
 
 /// The label of the property that names the next catalog of a zone (RFC 9432 §4.3.1).
 const CHANGE_OF_OWNERSHIP: &[u8] = b"coo";
@@ -29,7 +29,7 @@ struct CatalogEntry {
 /// The consumed catalogs with their member zones.
 #[derive(Clone, Debug)]
 struct FollowedCatalogs {
-    catalogs: Vec<(MirroredZone, BTreeMap<Name, CatalogEntry>)>,
+    catalogs: Vec<(SecondaryZone, BTreeMap<Name, CatalogEntry>)>,
     /// For zones that several catalogs list, the one that had it first.
     first: BTreeMap<Name, Name>,
 }
@@ -62,12 +62,12 @@ impl FollowedCatalogs {
     }
 
     /// The catalogs that list a zone.
-    fn listing<'c>(&'c self, zone: &Name) -> impl Iterator<Item = (&'c MirroredZone, &'c CatalogEntry)> {
+    fn listing<'c>(&'c self, zone: &Name) -> impl Iterator<Item = (&'c SecondaryZone, &'c CatalogEntry)> {
         self.catalogs.iter().filter_map(move |(catalog, members)| Some((catalog, members.get(zone)?)))
     }
 
     /// The catalog that a zone belongs to.
-    fn owner(&self, zone: &Name) -> Option<(&MirroredZone, &CatalogEntry)> {
+    fn owner(&self, zone: &Name) -> Option<(&SecondaryZone, &CatalogEntry)> {
         let among = |name: &Name| self.listing(zone).find(|(catalog, _)| catalog.origin == *name);
         let mut owner = self.first.get(zone).and_then(among).or_else(|| self.listing(zone).next())?;
         // Catalogs that name each other do not keep this from ending.
@@ -137,13 +137,13 @@ impl CatalogUpdate {
 
 /// All secondary zones, including the members of consumed catalogs. A primary zone of this cluster does not become
 /// secondary because a catalog lists its name.
-pub fn all_mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
+pub fn all_secondary_zones(zones: &ClusterSnapshot) -> Vec<SecondaryZone> {
     let mut mirrors = Vec::from_iter(zones.state().decisions().mirrors().cloned());
     let followed = FollowedCatalogs::read(zones);
     let listed: BTreeSet<&Name> = followed.catalogs.iter().flat_map(|(_, members)| members.keys()).collect();
     for zone in listed.into_iter().filter(|zone| !is_named(zones, zone) && !is_own(zones, zone)) {
         if let Some((catalog, _)) = followed.owner(zone) {
-            mirrors.push(MirroredZone { origin: zone.clone(), is_catalog: false, ..catalog.clone() });
+            mirrors.push(SecondaryZone { origin: zone.clone(), is_catalog: false, ..catalog.clone() });
         }
     }
     mirrors
@@ -154,9 +154,9 @@ pub fn reassigned_members(before: &ClusterSnapshot, zones: &ClusterSnapshot) -> 
     if catalogs(before).map(|it| &it.origin).eq(catalogs(zones).map(|it| &it.origin)) {
         return Vec::new();
     }
-    let before = BTreeMap::from_iter(all_mirrored_zones(before).into_iter().map(|zone| (zone.origin.clone(), zone)));
-    let is_changed = |zone: &MirroredZone| before.get(&zone.origin).is_some_and(|old| old != zone);
-    let changed = all_mirrored_zones(zones).into_iter().filter(is_changed);
+    let before = BTreeMap::from_iter(all_secondary_zones(before).into_iter().map(|zone| (zone.origin.clone(), zone)));
+    let is_changed = |zone: &SecondaryZone| before.get(&zone.origin).is_some_and(|old| old != zone);
+    let changed = all_secondary_zones(zones).into_iter().filter(is_changed);
     changed.map(|zone| zone.origin).filter(|zone| !is_named(zones, zone)).collect()
 }
 
@@ -170,7 +170,7 @@ fn is_own(zones: &ClusterSnapshot, origin: &Name) -> bool {
     (zones.get(origin).is_some() || is_reserved(origin)) && !zones.state().secondaries().contains(origin)
 }
 
-fn catalogs(zones: &ClusterSnapshot) -> impl Iterator<Item = &MirroredZone> {
+fn catalogs(zones: &ClusterSnapshot) -> impl Iterator<Item = &SecondaryZone> {
     zones.state().decisions().mirrors().filter(|mirror| mirror.is_catalog)
 }
 
@@ -187,7 +187,7 @@ pub fn abandoned_zones(zones: &ClusterSnapshot) -> BTreeSet<Name> {
     if catalogs(zones).any(|it| abandoned.contains(&it.origin) && zones.get(&it.origin).is_none()) {
         return BTreeSet::new();
     }
-    all_mirrored_zones(zones).iter().for_each(|mirror| _ = abandoned.remove(&mirror.origin));
+    all_secondary_zones(zones).iter().for_each(|mirror| _ = abandoned.remove(&mirror.origin));
     abandoned
 }
 
@@ -208,7 +208,7 @@ pub fn dependent_members(zones: &ClusterSnapshot, catalog: &Name) -> Vec<Name> {
 }
 
 /// Whether a transfer is still wanted at its end. The zone or its catalog can have been removed meanwhile.
-pub fn is_still_followed(zones: &ClusterSnapshot, mirror: &MirroredZone) -> bool {
+pub fn is_still_followed(zones: &ClusterSnapshot, mirror: &SecondaryZone) -> bool {
     let origin = &mirror.origin;
     // Searching the catalogs for each of their members would take quadratic time.
     let is_removed = || {

@@ -6,7 +6,7 @@ use crate::dnssec::SigningKeys;
 use crate::local::{Lease, LocalDomain, LocalRecord, LocalStatement};
 use crate::migration::{Format, OldRecords};
 use crate::policy::{Group, ListFile, ListRefresh, Pause, RestrictedList, Subscription};
-use crate::secondary::{CatalogZone, MirroredZone};
+use crate::secondary::{CatalogZone, SecondaryZone};
 use crate::service_address::AddressKind;
 use crate::settings::{Setting, SettingChange};
 use crate::system_tables::{ClusterLevel, DeletedZone, Irreversible};
@@ -40,7 +40,7 @@ static SCHEMAS: &[Schema] = &[
     Schema::of::<Pause>(),
     Schema::of::<RestrictedList>(),
     Schema::of::<Rule>(),
-    Schema::of::<MirroredZone>(),
+    Schema::of::<SecondaryZone>(),
     Schema::of::<Setting>(),
     Schema::of::<SettingChange>(),
     Schema::of::<SigningKeys>(),

@@ -12,7 +12,7 @@ use crate::encryption::KeySealer;
 use crate::local::LocalNames;
 use crate::policy::ListFile;
 use crate::registry::TABLES;
-use crate::secondary::{CatalogZone, MirroredZone};
+use crate::secondary::{CatalogZone, SecondaryZone};
 use crate::settings::SettingLog;
 use crate::tables::{RowId, Tables};
 use crate::users::{Token, User};
@@ -179,12 +179,12 @@ impl Decisions {
     }
 
     /// The secondary zones that users have added. The members of consumed catalog zones are not among them.
-    pub fn mirrors(&self) -> impl Iterator<Item = &MirroredZone> {
+    pub fn mirrors(&self) -> impl Iterator<Item = &SecondaryZone> {
         self.tables.all().map(|row| row.value)
     }
 
     /// One of them.
-    pub fn mirror(&self, origin: &Name) -> Option<&MirroredZone> {
+    pub fn mirror(&self, origin: &Name) -> Option<&SecondaryZone> {
         self.tables.get(&origin.to_string()).map(|row| row.value)
     }
 

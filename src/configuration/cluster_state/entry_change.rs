@@ -9,7 +9,7 @@ use super::ClusterSnapshot;
 use crate::access::{AccessRule, EndedSessions, Logout, Removal, Revocations, Rule, TsigKey, bounded};
 use crate::blocking::ChangeRefused;
 use crate::local::{LocalDraft, LocalEdit, check_undo, statements_of_undo};
-use crate::secondary::MirroredZone;
+use crate::secondary::SecondaryZone;
 use crate::settings::{ClusterSetting, ListEdit};
 use crate::system_tables::{DeletedZone, Deletion};
 use crate::tables::{Author, Kind, RowChange, RowDelta, RowId, TableDraft, TableError, Tables, Trouble};
@@ -55,7 +55,7 @@ pub enum EntryChange {
         default: Option<String>,
     },
     /// Adds a secondary zone, or changes its primaries.
-    Follow(MirroredZone),
+    Follow(SecondaryZone),
     /// Stops refreshing a secondary zone.
     StopFollowing(Name),
     /// Undoes an earlier change.
@@ -205,8 +205,8 @@ impl EntryDraft<'_> {
             EntryChange::Follow(zone) if zone.origin.has_view() => Err(ViewRefusal::OnlyRecords(zone.origin.clone()))?,
             EntryChange::Follow(zone) => {
                 let origin = &zone.origin;
-                if self.rows.tables().get::<MirroredZone>(&zone.key()).is_none()
-                    && !self.rows.tables().has_trouble::<MirroredZone>(&zone.key(), Trouble::Invalid)
+                if self.rows.tables().get::<SecondaryZone>(&zone.key()).is_none()
+                    && !self.rows.tables().has_trouble::<SecondaryZone>(&zone.key(), Trouble::Invalid)
                     && self.zones.get(origin).is_some()
                 {
                     return Err(ChangeRefused::ZoneExists(origin.clone()));
@@ -214,7 +214,7 @@ impl EntryDraft<'_> {
                 self.change(&RowChange::put(zone))?;
             }
             EntryChange::StopFollowing(origin) => {
-                self.change(&RowChange::discard::<MirroredZone>(&origin.to_string()))?;
+                self.change(&RowChange::discard::<SecondaryZone>(&origin.to_string()))?;
                 self.unfollowed.insert(origin.clone());
             }
             EntryChange::Undo { rows, note } => {

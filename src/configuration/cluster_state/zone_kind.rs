@@ -12,7 +12,7 @@ use grapevine_replication::{following_zones, with_members};
 use super::{ClusterSnapshot, ClusterState};
 use crate::blocking::{is_generated, new_policy_zone};
 use crate::policy::{group_of, imported_zone, list_of, policy_zone};
-use crate::secondary::MirroredZone;
+use crate::secondary::SecondaryZone;
 
 /// The purpose of a zone, and the source of its records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -277,7 +277,7 @@ impl ClusterSnapshot {
 
     /// Whether a name has neither a zone, nor a secondary zone that awaits its first transfer.
     pub fn is_vacant(&self, origin: &Name) -> bool {
-        self.get(origin).is_none() && self.state().tables().get::<MirroredZone>(&origin.to_string()).is_none()
+        self.get(origin).is_none() && self.state().tables().get::<SecondaryZone>(&origin.to_string()).is_none()
     }
 
     /// The overlays of a zone in the existing views.

@@ -43,7 +43,7 @@ fn catalog(origin: &str, zones: &[(&str, &str, Option<&str>)]) -> Zone {
 fn published(catalogs: [&Zone; 2], taken: &[String]) -> ClusterSnapshot {
     let mut draft = TableDraft::new(Tables::new(&TABLES, Default::default()), Author::default());
     for mirror in ["new. 192.0.2.2:53 catalog", "old. 192.0.2.1:53 catalog"] {
-        draft.change(&RowChange::put(&mirror.parse::<MirroredZone>().expect("a zone"))).expect("a valid row");
+        draft.change(&RowChange::put(&mirror.parse::<SecondaryZone>().expect("a zone"))).expect("a valid row");
     }
     let mut changes = draft.finish();
     changes.extend(change_catalog_notes(NoteKind::Member, &[], taken));
@@ -64,7 +64,7 @@ fn published(catalogs: [&Zone; 2], taken: &[String]) -> ClusterSnapshot {
 
 /// The zone's primary.
 fn followed(zones: &ClusterSnapshot) -> Option<String> {
-    let mirror = all_mirrored_zones(zones).into_iter().find(|mirror| mirror.origin == name(ZONE))?;
+    let mirror = all_secondary_zones(zones).into_iter().find(|mirror| mirror.origin == name(ZONE))?;
     Some(mirror.primaries[0].ip().to_string())
 }
 

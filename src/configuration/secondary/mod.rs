@@ -8,4 +8,4 @@ mod zone;
 pub use catalog_zone::{CatalogZone, member_owner};
 pub use notifications::{Notifications, Recipient};
 pub use notify_settings::{DNS_PORT, NotifyMode, SecondaryAddress, SecondarySettings};
-pub use zone::{MirrorState, MirroredZone, MirroredZoneError};
+pub use zone::{MirrorState, MirroredZoneError, SecondaryZone};

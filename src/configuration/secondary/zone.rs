@@ -12,7 +12,7 @@ use crate::tables::{Field, InvalidRow, Kind, Permission, Role};
 
 /// A secondary zone and its primaries: `corp.example. 192.0.2.1:53,192.0.2.2:53 key=NAME catalog`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub struct MirroredZone {
+pub struct SecondaryZone {
     /// The zone.
     pub origin: Name,
     /// The primaries, in the order in which they are tried.
@@ -48,10 +48,10 @@ pub enum MirroredZoneError {
     UnknownOption(String),
 }
 
-impl FromStr for MirroredZone {
+impl FromStr for SecondaryZone {
     type Err = MirroredZoneError;
 
-    fn from_str(text: &str) -> Result<MirroredZone, MirroredZoneError> {
+    fn from_str(text: &str) -> Result<SecondaryZone, MirroredZoneError> {
         let mut words = text.split_ascii_whitespace();
         let name =
             |text: &str| text.parse::<Name>().map_err(|error| MirroredZoneError::Name { text: text.to_owned(), error });
@@ -63,7 +63,7 @@ impl FromStr for MirroredZone {
         };
         let primaries =
             words.next().ok_or(MirroredZoneError::NoPrimary)?.split(',').map(address).collect::<Result<_, _>>()?;
-        let mut mirror = MirroredZone { origin, primaries, key: None, is_catalog: false };
+        let mut mirror = SecondaryZone { origin, primaries, key: None, is_catalog: false };
         for word in words {
             match word.strip_prefix("key=") {
                 Some(key) => mirror.key = Some(name(key)?),
@@ -75,7 +75,7 @@ impl FromStr for MirroredZone {
     }
 }
 
-impl fmt::Display for MirroredZone {
+impl fmt::Display for SecondaryZone {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let primaries: Vec<String> = self.primaries.iter().map(ToString::to_string).collect();
         write!(f, "{} {}", self.origin, primaries.join(","))?;
@@ -95,7 +95,7 @@ pub struct MirrorState {
     pub problem: Option<String>,
 }
 
-impl Kind for MirroredZone {
+impl Kind for SecondaryZone {
     const TABLE: &str = "secondary";
     const NOUN: &str = "secondary zone";
     const ROLE: Role = Role::Configuration;
@@ -112,7 +112,7 @@ impl Kind for MirroredZone {
     }
 
     fn describe(before: Option<&Self>, after: Option<&Self>) -> String {
-        let Some(MirroredZone { origin, primaries, .. }) = after else {
+        let Some(SecondaryZone { origin, primaries, .. }) = after else {
             return before.map_or_default(|zone| format!("{} is no longer a secondary zone", zone.origin));
         };
         format!("{origin} follows {}", Vec::from_iter(primaries.iter().map(ToString::to_string)).join(", "))
@@ -133,12 +133,12 @@ mod tests {
             ),
             ("cat.example. 192.0.2.1:53 catalog", "cat.example. 192.0.2.1:53 catalog"),
         ] {
-            let mirror: MirroredZone = text.parse().expect(text);
+            let mirror: SecondaryZone = text.parse().expect(text);
             assert_eq!(mirror.to_string(), shown);
             assert_eq!(shown.parse(), Ok(mirror));
         }
         for wrong in ["", "corp.example", "corp.example ns1.example.net", "corp.example 192.0.2.1 xfr"] {
-            assert!(wrong.parse::<MirroredZone>().is_err());
+            assert!(wrong.parse::<SecondaryZone>().is_err());
         }
     }
 }

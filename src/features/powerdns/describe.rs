@@ -11,8 +11,8 @@ use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use grapevine_configuration::cluster_state::{ClusterSnapshot, TRANSFER_KEYS, ZoneOperation};
-use grapevine_configuration::member_zones::all_mirrored_zones;
-use grapevine_configuration::secondary::MirroredZone;
+use grapevine_configuration::member_zones::all_secondary_zones;
+use grapevine_configuration::secondary::SecondaryZone;
 use grapevine_control::admin::unescaped;
 use grapevine_control::api::{ApiError, Caller, JSON, streamed};
 use grapevine_dns::zone::{Block, Name, NameEntry, Rdata, Zone, ZoneSet};
@@ -100,12 +100,12 @@ impl fmt::Display for ZoneText {
 }
 
 /// The secondary zones.
-pub(super) fn mirrors(zones: &ClusterSnapshot) -> BTreeMap<Name, MirroredZone> {
-    all_mirrored_zones(zones).into_iter().map(|mirror| (mirror.origin.clone(), mirror)).collect()
+pub(super) fn mirrors(zones: &ClusterSnapshot) -> BTreeMap<Name, SecondaryZone> {
+    all_secondary_zones(zones).into_iter().map(|mirror| (mirror.origin.clone(), mirror)).collect()
 }
 
 /// The description of a zone without its records.
-fn describe(shared: &PowerDnsFeature, zone: &Zone, zones: &ZoneSet, mirrors: &BTreeMap<Name, MirroredZone>) -> Value {
+fn describe(shared: &PowerDnsFeature, zone: &Zone, zones: &ZoneSet, mirrors: &BTreeMap<Name, SecondaryZone>) -> Value {
     let name = zone.origin().to_string();
     let (id, kept, mirror) = (id_of(&name), KeptSettings::read(zones, zone.origin()), mirrors.get(zone.origin()));
     let kind = match mirror {

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use grapevine_configuration::cluster_state::RULE_KINDS;
-use grapevine_configuration::secondary::MirroredZone;
+use grapevine_configuration::secondary::SecondaryZone;
 use grapevine_control::api::ApiError;
 use grapevine_dns::zone::{Name, ZoneSet};
 use grapevine_replication::{ZoneNote, zone_notes};
@@ -107,7 +107,7 @@ impl PowerSettings {
     pub(super) fn applied_to(
         &self,
         old: KeptSettings,
-        mirror: Option<&MirroredZone>,
+        mirror: Option<&SecondaryZone>,
     ) -> Result<KeptSettings, ApiError> {
         let kind = self.kind.as_deref().map(|kind| kind_of(kind, mirror.is_some())).transpose()?;
         let follows = |master: &String| mirror.is_some_and(|mirror| primaries(mirror).contains(master));
@@ -157,7 +157,7 @@ fn kind_of(text: &str, is_mirrored: bool) -> Result<String, ApiError> {
 }
 
 /// The primaries of a secondary zone, with ports if they are not 53.
-pub(super) fn primaries(mirror: &MirroredZone) -> Vec<String> {
+pub(super) fn primaries(mirror: &SecondaryZone) -> Vec<String> {
     let text = |address: &std::net::SocketAddr| match address.port() {
         53 => address.ip().to_string(),
         _ => address.to_string(),
@@ -205,7 +205,7 @@ mod tests {
         ] {
             assert!(apply(request, &first).is_err(), "{request}");
         }
-        let mirror: MirroredZone = "t.example 192.0.2.1".parse().expect("a mirror");
+        let mirror: SecondaryZone = "t.example 192.0.2.1".parse().expect("a mirror");
         let settings: PowerSettings =
             serde_json::from_str(r#"{"kind": "Slave", "masters": ["192.0.2.1"], "account": "b"}"#).expect("it is JSON");
         assert!(settings.applied_to(first, Some(&mirror)).is_ok(), "a tool may say what is so");

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange};
 use grapevine_configuration::member_zones::dependent_members;
-use grapevine_configuration::secondary::MirroredZone;
+use grapevine_configuration::secondary::SecondaryZone;
 use grapevine_configuration::tables::RowId;
 use grapevine_control::api::{ApiError, Caller};
 use grapevine_control::cluster::source_of;
@@ -108,5 +108,5 @@ impl SecondaryFeature {
 
 /// Whether a secondary zone has a row, even one that a merge has made invalid.
 fn is_configured(zones: &ClusterSnapshot, origin: &Name) -> bool {
-    zones.state().tables().has_key(&RowId::of::<MirroredZone>(&origin.to_string()))
+    zones.state().tables().has_key(&RowId::of::<SecondaryZone>(&origin.to_string()))
 }

@@ -7,7 +7,7 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use grapevine_configuration::cluster_state::{ClusterSnapshot, ZoneKind};
-use grapevine_configuration::member_zones::all_mirrored_zones;
+use grapevine_configuration::member_zones::all_secondary_zones;
 use grapevine_configuration::secondary::{CatalogZone, member_owner};
 use grapevine_configuration::tables::{Kind, RowChange};
 use grapevine_control::api::api_request::{ApiRequest, post_body};
@@ -55,7 +55,7 @@ pub(crate) async fn catalog(
 /// Why a zone cannot become a catalog, or be removed as one. Both delete records: those below `zones`, or the whole zone.
 fn catalog_refusal(zones: &ClusterSnapshot, origin: &Name, is_kept: bool) -> Option<String> {
     let is_catalog = zones.state().decisions().tables().get::<CatalogZone>(&origin.to_string()).is_some();
-    let is_secondary = all_mirrored_zones(zones).iter().any(|mirror| mirror.origin == *origin);
+    let is_secondary = all_secondary_zones(zones).iter().any(|mirror| mirror.origin == *origin);
     let other = zones.get(origin).filter(|zone| !is_catalog && !has_version(zone));
     let member = zones.get(origin).filter(|_| is_kept && !is_catalog).and_then(|zone| foreign_member(zone));
     let reason = match (zones.kind_of(origin), other.map(|zone| ordinary_name(zone))) {

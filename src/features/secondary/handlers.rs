@@ -8,8 +8,8 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use grapevine_configuration::blocking::new_policy_zone;
 use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange};
-use grapevine_configuration::member_zones::all_mirrored_zones;
-use grapevine_configuration::secondary::{MirrorState, MirroredZone, MirroredZoneError};
+use grapevine_configuration::member_zones::all_secondary_zones;
+use grapevine_configuration::secondary::{MirrorState, MirroredZoneError, SecondaryZone};
 use grapevine_control::api::api_request::{ApiRequest, get, post_body};
 use grapevine_control::api::{ApiError, Caller, parse_base_origin, read};
 use grapevine_control::cluster::source_of;
@@ -77,7 +77,7 @@ pub(crate) async fn mirror(
         return Err(invalid("no_key excludes key, and no_catalog excludes catalog".to_owned()));
     }
     let text = format!("{origin} {}", request.primaries.join(","));
-    let mut mirror: MirroredZone = text.parse().map_err(|error: MirroredZoneError| invalid(error.to_string()))?;
+    let mut mirror: SecondaryZone = text.parse().map_err(|error: MirroredZoneError| invalid(error.to_string()))?;
     let own = shared.settings.borrow().clone();
     let is_own = |primary: &SocketAddr| is_own(*primary, &own.own) || own.shared.contains(primary);
     let itself = || format!("{} is this node itself, so {origin} never arrives", request.primaries.join(", "));
@@ -91,16 +91,16 @@ pub(crate) async fn mirror(
 }
 
 /// The configuration of a secondary zone: its own, also if a merge has left it without primaries, or that of its catalog.
-fn configuration_of(zones: &ClusterSnapshot, origin: &Name) -> Option<MirroredZone> {
+fn configuration_of(zones: &ClusterSnapshot, origin: &Name) -> Option<SecondaryZone> {
     let own = zones.state().tables().unchecked(&origin.to_string());
     if own.is_some() || !zones.state().decisions().mirrors().any(|mirror| mirror.is_catalog) {
         return own;
     }
-    all_mirrored_zones(zones).into_iter().find(|member| member.origin == *origin)
+    all_secondary_zones(zones).into_iter().find(|member| member.origin == *origin)
 }
 
 /// The command that configures a secondary zone with its primaries.
-pub(crate) fn follow_command(mirror: &MirroredZone) -> String {
+pub(crate) fn follow_command(mirror: &SecondaryZone) -> String {
     let primaries: String = mirror.primaries.iter().map(|primary| format!(" {primary}")).collect();
     let key = mirror.key.as_ref().map_or_default(|key| format!(" --key {key}"));
     let catalog = if mirror.is_catalog { " --catalog" } else { "" };
@@ -113,14 +113,14 @@ pub(crate) const MIRRORS: ApiRequest<(), Vec<MirrorReport>> =
 pub(crate) async fn mirrors(State(shared): Ctx, caller: Caller) -> Json<Vec<MirrorReport>> {
     let states = shared.not_refreshed(&*shared.cluster.node_status().await).await;
     let zones = shared.cluster.zones.load();
-    let report = |mirror: MirroredZone| MirrorReport {
+    let report = |mirror: SecondaryZone| MirrorReport {
         serial: zones.get(&mirror.origin).map(|zone| zone.soa().serial),
         problem: states.iter().find(|state| state.origin == mirror.origin).and_then(|state| state.problem.clone()),
         remark: zones.get(&mirror.origin).and_then(|zone| zone_remarks(zone, true).into_iter().next()),
         primaries: mirror.primaries.iter().map(ToString::to_string).collect(),
         origin: mirror.origin,
     };
-    let listed = all_mirrored_zones(&zones).into_iter().filter(|mirror| caller.may_list(&zones, &mirror.origin));
+    let listed = all_secondary_zones(&zones).into_iter().filter(|mirror| caller.may_list(&zones, &mirror.origin));
     Json(listed.map(report).collect())
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use grapevine_configuration::cluster_state::ClusterSnapshot;
 use grapevine_configuration::member_zones::{
-    abandoned_zones, all_mirrored_zones, clashing_zones, contested_zones, is_reserved,
+    abandoned_zones, all_secondary_zones, clashing_zones, contested_zones, is_reserved,
 };
 use grapevine_configuration::secondary::{MirrorState, SecondarySettings};
 use grapevine_control::cluster::{Notice, Problem};
@@ -111,7 +111,7 @@ pub(crate) fn long_silent(zones: &ClusterSnapshot, now: Duration) -> Vec<MirrorS
     if silent.is_empty() {
         return Vec::new();
     }
-    let mirrored: BTreeSet<Name> = all_mirrored_zones(zones).into_iter().map(|mirror| mirror.origin).collect();
+    let mirrored: BTreeSet<Name> = all_secondary_zones(zones).into_iter().map(|mirror| mirror.origin).collect();
     let state = |(origin, since): (&Name, &BTreeSet<u64>)| {
         let soa = zones.get(origin).map(|zone| zone.soa());
         let limit = soa.map_or(0, |soa| u64::from(soa.refresh) + u64::from(soa.retry));

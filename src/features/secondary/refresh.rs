@@ -9,7 +9,7 @@ use grapevine_configuration::access::CredentialKind;
 use grapevine_configuration::member_zones::{
     CatalogUpdate, catalog_defect, clashing_zones, is_still_followed, member_nodes,
 };
-use grapevine_configuration::secondary::MirroredZone;
+use grapevine_configuration::secondary::SecondaryZone;
 use grapevine_control::cluster::{Cluster, CommandFailed};
 use grapevine_dns::zone::{Name, Zone};
 use grapevine_io::audit::AuditJournal;
@@ -57,7 +57,7 @@ pub(super) struct Refreshed {
 
 impl Refresher {
     /// Checks for a new version, and serves it. If the content is reset, any serial is accepted.
-    pub(super) async fn refresh(&self, mirror: &MirroredZone, begins_anew: bool) -> Result<Refreshed, RefreshError> {
+    pub(super) async fn refresh(&self, mirror: &SecondaryZone, begins_anew: bool) -> Result<Refreshed, RefreshError> {
         if self.cluster.is_primary(&mirror.origin).await {
             return Err(RefreshError::Displaced);
         }
@@ -80,7 +80,7 @@ impl Refresher {
     /// The newest version that a primary has, with its address. `None` if that is served already.
     async fn newest(
         &self,
-        mirror: &MirroredZone,
+        mirror: &SecondaryZone,
         begins_anew: bool,
     ) -> Result<Option<(Received, SocketAddr)>, RefreshError> {
         let key =
@@ -157,7 +157,7 @@ impl Refresher {
         let decisions = self.cluster.decisions();
         for other in decisions.mirrors().filter(|other| other.is_catalog && other.origin != *left) {
             // A broken catalog is not served, but shows which zones its primary wants to keep.
-            match self.newest(&MirroredZone { is_catalog: false, ..other.clone() }, false).await {
+            match self.newest(&SecondaryZone { is_catalog: false, ..other.clone() }, false).await {
                 Ok(Some((Received { zone, .. }, _))) => {
                     member_nodes(&zone).for_each(|(_, listed)| _ = update.gone.remove(&listed));
                     look_at.push((other.origin.clone(), false));

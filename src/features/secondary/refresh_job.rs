@@ -18,8 +18,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use grapevine_configuration::cluster_state::ClusterSnapshot;
-use grapevine_configuration::member_zones::{abandoned_zones, all_mirrored_zones, reassigned_members};
-use grapevine_configuration::secondary::{MirrorState, MirroredZone};
+use grapevine_configuration::member_zones::{abandoned_zones, all_secondary_zones, reassigned_members};
+use grapevine_configuration::secondary::{MirrorState, SecondaryZone};
 use grapevine_control::cluster::jobs::{Job, Owner};
 use grapevine_control::cluster::{Cluster, CommandFailed};
 use grapevine_control::job_schedule::{Backoff, Limits};
@@ -181,7 +181,7 @@ impl RefreshJob {
 }
 
 impl Job for RefreshJob {
-    type Key = MirroredZone;
+    type Key = SecondaryZone;
     type State = Followed;
     type Error = RefreshError;
     const NAME: &'static str = "secondary zone refresh";
@@ -189,30 +189,30 @@ impl Job for RefreshJob {
     const BACKOFF: Backoff = Backoff { first: FIRST_RETRY, longest: LAST_RETRY };
     const HAS_OWN_NOTICE: bool = true;
 
-    fn keys(&self, zones: &ClusterSnapshot) -> Vec<MirroredZone> {
+    fn keys(&self, zones: &ClusterSnapshot) -> Vec<SecondaryZone> {
         let before = std::mem::replace(&mut *self.known.lock(), zones.clone());
         // The serials of another catalog's primary are unrelated (RFC 9432 §5.6).
         let look_at = reassigned_members(&before, zones).into_iter().map(|zone| (zone, true)).collect();
         self.note_members(Refreshed { look_at, ..Refreshed::default() });
-        all_mirrored_zones(zones)
+        all_secondary_zones(zones)
     }
 
-    fn owner(&self, zone: &MirroredZone) -> Owner {
+    fn owner(&self, zone: &SecondaryZone) -> Owner {
         let is_silent = self.refresher.cluster.decisions().silent().contains_key(&zone.origin);
         if is_silent { Owner::Ready } else { Owner::hashed(&zone.origin) }
     }
 
-    fn label(zone: &MirroredZone) -> Option<String> {
+    fn label(zone: &SecondaryZone) -> Option<String> {
         Some(zone.origin.to_string())
     }
 
-    fn lane(zone: &MirroredZone) -> Option<SocketAddr> {
+    fn lane(zone: &SecondaryZone) -> Option<SocketAddr> {
         zone.primaries.first().copied()
     }
 
     /// A zone that was deleted and is listed again has no version to serve meanwhile. A merge can replace a version that has expired.
     /// Another zone can have reached a silent primary.
-    fn has_changed(&self, zone: &MirroredZone, state: &Followed, zones: &ClusterSnapshot) -> bool {
+    fn has_changed(&self, zone: &SecondaryZone, state: &Followed, zones: &ClusterSnapshot) -> bool {
         let served = zones.get(&zone.origin).map(|zone| zone.soa().serial);
         served != state.serial && (served.is_none() || state.problem.is_some())
             || state.silent.iter().any(|primary| !self.refresher.timeouts.is_failing(primary))
@@ -222,7 +222,7 @@ impl Job for RefreshJob {
         state.retry
     }
 
-    async fn requested(&self) -> Vec<MirroredZone> {
+    async fn requested(&self) -> Vec<SecondaryZone> {
         let (notified, by_catalog) = &mut *self.requests.lock().await;
         let accept = |Notification { zone, primaries }| {
             primaries.into_iter().for_each(|primary| self.refresher.timeouts.clear(primary));
@@ -232,14 +232,14 @@ impl Job for RefreshJob {
             Some(first) = notified.recv() => from_fn(|| notified.try_recv().ok()).chain([first]).map(accept).collect(),
             Some(first) = by_catalog.recv() => {
                 let wanted: HashSet<Name> = from_fn(|| by_catalog.try_recv().ok()).chain([first]).collect();
-                let all = all_mirrored_zones(&self.refresher.cluster.zones.load());
+                let all = all_secondary_zones(&self.refresher.cluster.zones.load());
                 all.into_iter().filter(|zone| wanted.contains(&zone.origin)).collect()
             }
         }
     }
 
-    fn publish(&self, states: Vec<(&MirroredZone, &Followed)>) {
-        let state = |(zone, state): (&MirroredZone, &Followed)| MirrorState {
+    fn publish(&self, states: Vec<(&SecondaryZone, &Followed)>) {
+        let state = |(zone, state): (&SecondaryZone, &Followed)| MirrorState {
             origin: zone.origin.clone(),
             serial: state.serial,
             problem: state.problem.clone(),
@@ -250,7 +250,7 @@ impl Job for RefreshJob {
         self.states.send_replace(Arc::new(states));
     }
 
-    async fn run(&self, zone: &MirroredZone, state: &mut Followed) -> Result<Duration, RefreshError> {
+    async fn run(&self, zone: &SecondaryZone, state: &mut Followed) -> Result<Duration, RefreshError> {
         let origin = &zone.origin;
         if state.problem.is_some() {
             // Another node may have reached a primary since this one failed, which restarts the EXPIRE timer.
@@ -328,7 +328,7 @@ impl LateZonesJob {
             return Vec::new();
         }
         // One that is listed again may leave in another way.
-        all_mirrored_zones(&zones).iter().for_each(|zone| drop(gone.zones.remove(&zone.origin)));
+        all_secondary_zones(&zones).iter().for_each(|zone| drop(gone.zones.remove(&zone.origin)));
         let with_source = |zone: Name| gone.zones.get(&zone).map(|(_, source)| (zone, source.clone()));
         abandoned_zones(&zones).into_iter().filter_map(with_source).collect()
     }

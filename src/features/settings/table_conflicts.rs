@@ -6,7 +6,7 @@ use grapevine_configuration::dnssec::SigningKeys;
 use grapevine_configuration::encryption::without_secrets;
 use grapevine_configuration::local::LocalStatement;
 use grapevine_configuration::policy::Subscription;
-use grapevine_configuration::secondary::MirroredZone;
+use grapevine_configuration::secondary::SecondaryZone;
 use grapevine_configuration::settings::{RivalSettings, Setting, SettingChange, SettingHead, SettingLog};
 use grapevine_configuration::tables::{Kind, Role, RowId, Tables, Trouble};
 use grapevine_configuration::users::User;
@@ -101,7 +101,7 @@ impl SettingsFeature {
 
 fn conflict_of(trouble: Trouble, id: &RowId, tables: &Tables) -> String {
     let text = match trouble {
-        Trouble::Invalid if id.is::<MirroredZone>() => {
+        Trouble::Invalid if id.is::<SecondaryZone>() => {
             "concurrent changes have removed all its primaries; `grapevine zone mirror ORIGIN PRIMARY` sets them again"
         }
         Trouble::Invalid if id.is::<Subscription>() => {

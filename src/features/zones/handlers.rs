@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use grapevine_configuration::member_zones::all_mirrored_zones;
+use grapevine_configuration::member_zones::all_secondary_zones;
 use grapevine_configuration::policy::imported_zone;
 use grapevine_control::api::api_request::{ApiRequest, get};
 use grapevine_control::api::{ApiError, Caller, parse_origin};
@@ -69,7 +69,7 @@ pub(crate) async fn delete(
     Path(origin): Path<String>,
 ) -> Result<Json<Deleted>, ApiError> {
     let origin = parse_origin(&origin)?;
-    let mut followed = all_mirrored_zones(&shared.cluster.zones.load()).into_iter().find(|it| it.origin == origin);
+    let mut followed = all_secondary_zones(&shared.cluster.zones.load()).into_iter().find(|it| it.origin == origin);
     // Otherwise an undo would restore the secondary zone that has lost a merge.
     if followed.is_some() && shared.cluster.is_primary(&origin).await {
         shared.secondary.take_over(origin.clone(), &[], &caller).await?;

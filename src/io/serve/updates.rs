@@ -11,8 +11,8 @@ use grapevine_configuration::access::{
     Access, ClientAction, CredentialKind, PermittedUpdate, RefusalReason, Requester, message_id,
 };
 use grapevine_configuration::cluster_state::ZoneKind;
-use grapevine_configuration::member_zones::all_mirrored_zones;
-use grapevine_configuration::secondary::MirroredZone;
+use grapevine_configuration::member_zones::all_secondary_zones;
+use grapevine_configuration::secondary::SecondaryZone;
 use grapevine_configuration::update::{ZoneUpdate, ZoneUpdateError};
 use grapevine_configuration::view::overlay_prerequisites;
 use grapevine_dns::text::shell_words;
@@ -44,7 +44,7 @@ const MAX_UNSIGNED: usize = 4096;
 #[derive(Debug)]
 pub struct Notification {
     /// The secondary zone that has changed.
-    pub zone: MirroredZone,
+    pub zone: SecondaryZone,
     /// The primary that sent it, or all primaries of the zone if another server did.
     pub primaries: Vec<SocketAddr>,
 }
@@ -67,9 +67,9 @@ impl From<(Rcode, String)> for UpdateFailure {
 /// The secondary zones as they were last read.
 #[derive(Debug, Default)]
 struct KnownSecondaries {
-    zones: HashMap<Name, MirroredZone>,
+    zones: HashMap<Name, SecondaryZone>,
     /// The consumed catalogs at that time, with their serials.
-    catalogs: Vec<(MirroredZone, Option<u32>)>,
+    catalogs: Vec<(SecondaryZone, Option<u32>)>,
     /// When the zones are read again although no catalog has changed.
     next_read: Option<Instant>,
 }
@@ -200,7 +200,7 @@ impl Updates {
     }
 
     /// Finds a secondary zone. Reading large catalogs is slow, and any client can send a NOTIFY, so that is paced.
-    fn secondary(&self, zone: &Name) -> Option<MirroredZone> {
+    fn secondary(&self, zone: &Name) -> Option<SecondaryZone> {
         let zones = self.zones.load();
         if let Some(mirror) = zones.state().decisions().mirror(zone) {
             return Some(mirror.clone());
@@ -209,7 +209,7 @@ impl Updates {
         let catalogs = Vec::from_iter(catalogs.map(|it| (it.clone(), zones.get(&it.origin).map(|it| it.soa().serial))));
         let (mut known, began) = (self.secondaries.lock(), Instant::now());
         if catalogs != known.catalogs || Some(began) >= known.next_read {
-            known.zones = all_mirrored_zones(&zones).into_iter().map(|it| (it.origin.clone(), it)).collect();
+            known.zones = all_secondary_zones(&zones).into_iter().map(|it| (it.origin.clone(), it)).collect();
             (known.catalogs, known.next_read) = (catalogs, Some(began + pause_after(began.elapsed(), Duration::ZERO)));
         }
         known.zones.get(zone).cloned()

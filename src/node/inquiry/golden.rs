@@ -11,7 +11,7 @@ use grapevine_configuration::access::{
 use grapevine_configuration::blocking::ListState;
 use grapevine_configuration::devices::Sighting;
 use grapevine_configuration::encryption::{KeyChange, KeyStep, KeyText};
-use grapevine_configuration::secondary::{MirrorState, MirroredZone};
+use grapevine_configuration::secondary::{MirrorState, SecondaryZone};
 use grapevine_configuration::service_address::{
     Impairment, OtherMachine, RouterSession, RouterState, ServiceReport, ServiceState,
 };
@@ -399,7 +399,7 @@ fn the_golden_answers_between_members() {
 fn the_golden_texts_of_mirrored_zones() {
     let mut golden = Golden::lasting("mirrored-zones");
     for text in ["corp.example. 192.0.2.1:53", "corp.example. 192.0.2.1:53,[2001:db8::1]:5353 key=acme. catalog"] {
-        let mirror: MirroredZone = text.parse().expect("a mirrored zone");
+        let mirror: SecondaryZone = text.parse().expect("a mirrored zone");
         golden.text(if mirror.is_catalog { "MirroredZone, catalog" } else { "MirroredZone" }, &mirror.to_string());
     }
     golden.check();

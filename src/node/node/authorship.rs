@@ -49,7 +49,7 @@ impl NodeState {
 
     /// The author of the next edit, which comes from this source.
     pub(super) fn author(&mut self, source: &EditSource) -> Author {
-        Author { source: self.signed(source), actor: self.actor(), wall_ms: self.out.now().wall_ms }
+        Author { source: self.with_node_name(source), actor: self.actor(), wall_ms: self.out.now().wall_ms }
     }
 
     /// Continues as the actor of an edit that is about to be written.

@@ -255,7 +255,7 @@ impl NodeState {
     }
 
     /// The source of an edit that this node accepts, with the node's name.
-    pub(super) fn signed(&self, source: &EditSource) -> EditSource {
+    pub(super) fn with_node_name(&self, source: &EditSource) -> EditSource {
         EditSource { node: self.config.name.clone(), is_legacy: false, ..source.clone() }
     }
 

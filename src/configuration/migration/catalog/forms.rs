@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::access::{Rule, TsigKey};
 use crate::dnssec::SigningKeys;
 use crate::encryption::KeySealer;
-use crate::secondary::{CatalogZone, MirroredZone};
+use crate::secondary::{CatalogZone, SecondaryZone};
 use crate::settings::{ClusterSetting, Setting};
 use crate::tables::kind::{Fields, to_fields};
 use crate::tables::{Kind, Schema, Trouble};
@@ -66,10 +66,10 @@ pub(super) static FORMS: [Form; 8] = [
     },
     Form {
         label: "mirror",
-        table: MirroredZone::TABLE,
+        table: SecondaryZone::TABLE,
         is_sealed: false,
         has_authors: false,
-        read: |text| Some(row(&text.parse::<MirroredZone>().ok()?)),
+        read: |text| Some(row(&text.parse::<SecondaryZone>().ok()?)),
     },
     Form {
         label: "catalog",

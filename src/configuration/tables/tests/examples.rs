@@ -11,7 +11,7 @@ use crate::access::{Logout, Rule, TsigKey};
 use crate::devices::Device;
 use crate::dnssec::SigningKeys;
 use crate::policy::{Group, ListFile, ListRefresh, Pause, RestrictedList, Subscription};
-use crate::secondary::{CatalogZone, MirroredZone};
+use crate::secondary::{CatalogZone, SecondaryZone};
 use crate::settings::{Setting, SettingChange};
 use crate::system_tables::{ClusterLevel, DeletedZone, Irreversible};
 use crate::users::{Token, User};
@@ -79,17 +79,17 @@ fn a_replaced_key_does_not_return_by_a_concurrent_undo_and_the_same_key_added_tw
 
 #[test]
 fn a_merge_without_primaries_is_reported_and_does_not_apply() {
-    let zone = |primaries: &str| RowChange::put(&format!("a. {primaries}").parse::<MirroredZone>().expect("a zone"));
+    let zone = |primaries: &str| RowChange::put(&format!("a. {primaries}").parse::<SecondaryZone>().expect("a zone"));
     let [mut one, mut other] = partition(&[zone("192.0.2.1,192.0.2.2")]);
     one.change(&zone("192.0.2.1"));
     other.change(&zone("192.0.2.2"));
     one.merge(&other);
     assert!(
-        one.tables.get::<MirroredZone>("a.").is_none()
-            && one.tables.has_trouble::<MirroredZone>("a.", Trouble::Invalid)
+        one.tables.get::<SecondaryZone>("a.").is_none()
+            && one.tables.has_trouble::<SecondaryZone>("a.", Trouble::Invalid)
     );
     one.change(&zone("192.0.2.2"));
-    assert_eq!(one.tables.get::<MirroredZone>("a.").map(|zone| zone.to_string()).as_deref(), Some("a. 192.0.2.2:53"));
+    assert_eq!(one.tables.get::<SecondaryZone>("a.").map(|zone| zone.to_string()).as_deref(), Some("a. 192.0.2.2:53"));
 }
 
 #[test]
@@ -363,7 +363,7 @@ fn the_golden_cells_of_each_kind() {
         RowChange::put(&ListFile { source: "file://ns1/etc/hosts".to_owned() }),
         RowChange::put(&Logout { sessions }),
         RowChange::put(&Rule { text: "k. update all".to_owned() }),
-        RowChange::put(&"a. 192.0.2.1 key=k".parse::<MirroredZone>().expect("a zone")),
+        RowChange::put(&"a. 192.0.2.1 key=k".parse::<SecondaryZone>().expect("a zone")),
         RowChange::put(&SigningKeys { plan: "a plan".to_owned() }),
         RowChange::put(&token("ci", "x")),
         RowChange::put(&key("k.", 1)),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use axum::http::StatusCode;
 use grapevine_configuration::cluster_state::{ClusterSnapshot, ZoneKind};
-use grapevine_configuration::member_zones::all_mirrored_zones;
+use grapevine_configuration::member_zones::all_secondary_zones;
 use grapevine_configuration::policy::policy_zone;
 use grapevine_configuration::registry::TABLES;
 use grapevine_configuration::secondary::{CatalogZone, member_owner};
@@ -147,7 +147,7 @@ impl HistoryFeature {
     /// The test whether an entry is, or can contain, a change that a user made, and not only automatic ones.
     fn user_change_test(&self) -> impl Fn(&HistoryEntry) -> bool {
         let zones = Arc::clone(&self.cluster.zones.load());
-        let secondaries: HashSet<Name> = all_mirrored_zones(&zones).iter().map(|it| it.origin.clone()).collect();
+        let secondaries: HashSet<Name> = all_secondary_zones(&zones).iter().map(|it| it.origin.clone()).collect();
         move |entry| {
             let (zone, state) = (&entry.zone, zones.state());
             let is_generated = || {

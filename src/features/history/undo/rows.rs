@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use grapevine_configuration::access::ZonePrivacy;
 use grapevine_configuration::cluster_state::EntryChange;
 use grapevine_configuration::policy::ListRefresh;
-use grapevine_configuration::secondary::{CatalogZone, MirroredZone};
+use grapevine_configuration::secondary::{CatalogZone, SecondaryZone};
 use grapevine_configuration::settings::SettingLog;
 use grapevine_configuration::system_tables::{DeletedZone, Irreversible};
 use grapevine_configuration::tables::{Kind, Reversal, Role, RowChange, Tables, Trouble};
@@ -86,15 +86,15 @@ impl Planner<'_> {
 
     fn restored_secondaries(&self, reversals: &[Reversal]) -> Result<Vec<Name>, ApiError> {
         let mut restored = Vec::new();
-        for rows in reversals.iter().filter_map(Reversal::rows::<MirroredZone>) {
+        for rows in reversals.iter().filter_map(Reversal::rows::<SecondaryZone>) {
             match rows {
-                (Some(MirroredZone { origin, .. }), None) => {
+                (Some(SecondaryZone { origin, .. }), None) => {
                     return Err(not_undone(format_args!(
                         "the change added the secondary zone {origin}; `grapevine zone remove` deletes it, and `grapevine zone \
                          adopt` makes it a primary zone"
                     )));
                 }
-                (None, Some(MirroredZone { origin, .. }))
+                (None, Some(SecondaryZone { origin, .. }))
                     if self.shared.cluster.zones.load().get(&origin).is_some() =>
                 {
                     return Err(not_undone(format_args!(

@@ -1,6 +1,6 @@
 //! Deployments: the declared content of a zone becomes an edit of it, or a new zone.
 
-use grapevine_configuration::secondary::MirroredZone;
+use grapevine_configuration::secondary::SecondaryZone;
 use grapevine_dns::zone::{Change, Name, RecordKey, RecordType, Zone, is_cut_short, records_lost};
 use grapevine_replication::{ActorId, Declaration, Declared, EditOrigin, Staged, Stated};
 
@@ -60,7 +60,8 @@ impl NodeState {
 
     /// Refuses a new zone with the name of a secondary zone that waits for its first transfer.
     pub(super) fn refuse_secondary(&self, origin: &Name) -> Result<(), CommandError> {
-        let is_waiting = self.is_new(origin) && self.newest_tables().get::<MirroredZone>(&origin.to_string()).is_some();
+        let is_waiting =
+            self.is_new(origin) && self.newest_tables().get::<SecondaryZone>(&origin.to_string()).is_some();
         if is_waiting { Err(CommandError::SecondaryExists(origin.clone())) } else { Ok(()) }
     }
 
@@ -112,7 +113,7 @@ impl NodeState {
 
     /// Works out a declaration of a zone that exists.
     pub(super) fn declare(&self, declare: &Declare, actor: ActorId, wall_ms: u64) -> Result<Declared, CommandError> {
-        let (content, source) = (&declare.content, self.signed(&declare.source));
+        let (content, source) = (&declare.content, self.with_node_name(&declare.source));
         let version = self.replica.serving(content.origin()).map(|zone| zone.snapshot().edited_version());
         if declare.compared_with.is_some() && declare.compared_with != version {
             return Err(CommandError::HasChanged(content.origin().clone()));

@@ -123,7 +123,7 @@ impl Edits {
 impl NodeState {
     /// The source of an edit with this node's name and, for a client's request, a hash of what it asks for.
     pub(super) fn source_of(&self, edit: &Edit) -> EditSource {
-        let source = self.signed(&edit.source);
+        let source = self.with_node_name(&edit.source);
         if source.copy_id().is_some() {
             return source;
         }

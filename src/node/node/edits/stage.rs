@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use grapevine_configuration::blocking::is_generated;
 use grapevine_configuration::cluster_state::{ClusterChange, EntryChange};
 use grapevine_configuration::policy::policy_zone;
-use grapevine_configuration::secondary::MirroredZone;
+use grapevine_configuration::secondary::SecondaryZone;
 use grapevine_configuration::system_tables::Recreation;
 use grapevine_configuration::tables::RowId;
 use grapevine_dns::zone::{Name, catalog_name};
@@ -110,14 +110,14 @@ impl Edits {
         let checked = |staged: Result<Staged, StageError>| staged.map(Some).map_err(|error| refusal(error, &zone));
         let staged = match command {
             Command::Import(contents) => {
-                let by = Author { source: state.signed(&EditSource::new(EditOrigin::File)), ..system };
+                let by = Author { source: state.with_node_name(&EditSource::new(EditOrigin::File)), ..system };
                 let mut catalog = CatalogDraft::of_entries(state.import_notes(contents));
                 let drafted = state.replica.draft_creation(&mut catalog, contents, &BTreeSet::new());
                 checked(drafted.and_then(|()| state.replica.stage_draft(catalog, by)))?
             }
             Command::Delete { source, .. } => Some(state.stage_deletion(&zone, source)?),
             Command::Drop { incarnation, source, .. } => {
-                let by = Author { source: state.signed(source), ..system };
+                let by = Author { source: state.with_node_name(source), ..system };
                 checked(state.replica.stage_drop(&zone, *incarnation, by))?
             }
             Command::Remember { serial, .. } => checked(state.replica.stage_remember(&zone, *serial, system))?,
@@ -215,7 +215,7 @@ impl Edits {
     /// Whether a zone was made for a secondary zone, a group or a list that no longer exists. `None` while a zone that could name
     /// it has not arrived.
     fn is_unused(&mut self, state: &mut NodeState, origin: &Name) -> Option<bool> {
-        let (Some(zone), row) = (state.replica.serving(origin), RowId::of::<MirroredZone>(&origin.to_string())) else {
+        let (Some(zone), row) = (state.replica.serving(origin), RowId::of::<SecondaryZone>(&origin.to_string())) else {
             return Some(false);
         };
         let (incarnation, zone) = (zone.state().incarnation(), zone.snapshot().clone());
@@ -240,7 +240,7 @@ impl NodeState {
     }
 
     fn stage_deletion(&mut self, zone: &Name, source: &EditSource) -> Result<Staged, CommandError> {
-        let (mut source, zones, deletion) = (self.signed(source), self.served(), self.deletion(zone));
+        let (mut source, zones, deletion) = (self.with_node_name(source), self.served(), self.deletion(zone));
         let has_notes = !zone_notes(&zones, zone).is_empty() || !rrset_notes(&zones, zone).is_empty();
         if has_notes {
             // Its notes go with it as one change.

@@ -3,7 +3,7 @@
 
 use grapevine_configuration::cluster_state::ClusterChange;
 use grapevine_configuration::member_zones::lists_member;
-use grapevine_configuration::secondary::MirroredZone;
+use grapevine_configuration::secondary::SecondaryZone;
 use grapevine_configuration::tables::RowId;
 use grapevine_configuration::view::{View, ViewRefusal, check_signed_base};
 use grapevine_dns::zone::{Change, Name, RecordType, Zone};
@@ -63,10 +63,10 @@ impl NodeState {
     /// Whether a row or a consumed catalog makes this a secondary zone. `None` while a catalog has not arrived.
     pub(super) fn has_primary(&mut self, origin: &Name) -> Option<bool> {
         let tables = self.tables().clone();
-        if tables.has_key(&RowId::of::<MirroredZone>(&origin.to_string())) {
+        if tables.has_key(&RowId::of::<SecondaryZone>(&origin.to_string())) {
             return Some(true);
         }
-        let catalogs = || tables.all::<MirroredZone>().filter(|it| it.is_catalog);
+        let catalogs = || tables.all::<SecondaryZone>().filter(|it| it.is_catalog);
         let mut served = catalogs().filter_map(|it| self.replica.serving(&it.origin));
         let is_listed = || served.any(|it| lists_member(it.snapshot(), origin));
         catalogs().all(|it| self.has_arrived(&it.origin)).then(is_listed)
@@ -147,7 +147,7 @@ impl NodeState {
         if from == WholeSource::Signer {
             self.check_new_zone(content)?;
         }
-        let row = RowId::of::<MirroredZone>(&content.origin().to_string());
+        let row = RowId::of::<SecondaryZone>(&content.origin().to_string());
         let was_configured = from != WholeSource::Signer && self.tables().has_had_key(&row);
         if was_configured && self.has_primary(content.origin()) == Some(false) {
             // The zone was removed during its transfer.
