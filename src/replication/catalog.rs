@@ -49,7 +49,7 @@ pub struct Stub {
 }
 
 /// A kind of facts that nodes observe and share. Each is a TXT record below `ext` (RFC 9432 §4.4), which no client can read:
-/// see [`Zone::is_internal`]. Configuration is in [`grapevine_configuration::tables`] instead.
+/// see [`Zone::is_internal`]. Configuration is in the tables instead.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum NoteKind {
     /// Secondary zones whose primaries do not answer, each with the time of the last answer.

@@ -1,6 +1,6 @@
 //! Replication: batches, and their merge into the state of a zone.
 //!
-//! The module is pure: it uses no sockets, files, clocks or randomness. `docs/internals/replication.md` has the invariants.
+//! The crate is pure: it uses no sockets, files, clocks or randomness. `docs/internals/replication.md` has the invariants.
 //!
 //! Where to change what:
 //! - Conflicts between concurrent edits: `statements`; for zones that are signed elsewhere, `whole`; for large

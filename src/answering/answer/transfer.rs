@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use domain::base::iana::OptRcode;
 use grapevine_configuration::cluster_state::ClusterSnapshot;
+use grapevine_configuration::migration::without_list_secret;
 use grapevine_dns::zone::{Block, Record, RecordType, Zone, serial_gt};
 
 use super::compression::Case;
@@ -183,6 +184,8 @@ impl Transfer {
     pub fn prepare(&mut self, client_version: Option<&Zone>) -> bool {
         let old = client_version.filter(|old| !old.has_name_set());
         let changed = old.map(|old| difference(old, &self.zone, self.is_secondary));
+        // An older version of the zone `rpz` can have the password of a list unencrypted.
+        let changed = changed.filter(|changed| changed.iter().all(|record| without_list_secret(record).is_none()));
         // Each RRset that the cluster signs has a signature, too. Usually it is one record.
         let records = self.zone.record_count() * if self.zone.signer().is_some() { 2 } else { 1 };
         let changed = changed.filter(|changed| changed.len() <= records.max(SHORT_DIFFERENCE));

@@ -1,7 +1,7 @@
 //! Blocking: policy zones, blocklist subscriptions, client groups, schedules and pauses.
 //!
 //! Blocked and allowed names are records of the policy zone `rpz`, and of the zones of groups and lists. Everything else is in
-//! `tables`. [`grapevine_answering::answer`] applies the policy to a query.
+//! the tables of `policy`. The crate `answering` applies the policy to a query.
 //!
 //! ```text
 //! config        the lists, groups, devices and pauses, with their references resolved

@@ -1,6 +1,6 @@
 //! Cluster-wide settings: their tables, values, recent changes and conflicts.
 //!
-//! The list of settings is in `src/config/settings.rs`.
+//! The list of settings is in `src/control/config/settings.rs`.
 
 mod change_table;
 mod list_edit;

@@ -1,4 +1,4 @@
-//! Dynamic updates (RFC 2136) and TSIG (RFC 8945).
+//! Dynamic updates (RFC 2136).
 //!
 //! It turns a message into an edit, and the result of an edit into a response. [`crate::access`] decides what a client may do.
 

@@ -1,10 +1,9 @@
-//! The HTTP API: its listeners, authentication and OpenAPI document. Each of the [`grapevine_features`] registers its own routes.
+//! The HTTP API: its listeners, authentication and OpenAPI document. Each feature registers its own routes.
 //!
 //! It listens on a Unix socket in the data directory, and on TCP addresses (`http`). The socket's file mode (0600) controls access:
 //! every user who can open it can do everything. `curl --unix-socket data/grapevine.sock http://localhost/v1/status` uses it.
 //!
-//! An [`ApiRequest`] declares the path and the types of a request once, for the server and for commands. `routes` adds its handler and
-//! the scope that it requires. An error is `{"error": "…", "code": "…"}` with a matching status.
+//! A request is declared with the types of [`crate::api`]. `routes` adds its handler and the scope that it requires.
 
 mod assets;
 pub mod document;

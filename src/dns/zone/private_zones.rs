@@ -1,4 +1,4 @@
-//! The set of private zones. [`grapevine_configuration::access::ZonePrivacy`] has the design.
+//! The set of private zones. `ZonePrivacy` in the crate `configuration` has the design.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,6 +1,6 @@
-//! The configuration of BIND (`named.conf`): its syntax, and the parts of it that a cluster can take over.
+//! The configuration of BIND (`named.conf`): the parts of it that a cluster can take over.
 //!
-//! This module is pure: the caller reads the files. [`parse`] returns statements, [`BindServer::read`] finds the zones, keys
+//! This module is pure: the caller reads the files. `bind_syntax` of the features returns statements, [`BindServer::read`] finds the zones, keys
 //! and permissions in them, and lists every statement that has no counterpart here, with the reason.
 
 mod binary;

@@ -30,11 +30,12 @@ impl Node {
         let state = &self.state;
         let version = |origin: Name| Some(state.replica.serving_or_catalog(&origin)?.snapshot().version());
         let versions = [catalog_name(), policy_zone(), imported_zone()].map(version);
+        let may_convert = state.level() >= CONVERSION_LEVEL;
         if versions == self.scanned.last
             || versions[1..] == [None, None]
-            || state.level() < CONVERSION_LEVEL
             || !state.can_do_upkeep()
-            || !state.owns(&"tables")
+            // Until the level rises, the owner can be a node that does not apply late removals.
+            || may_convert && !state.owns(&"tables")
             || !self.is_in_sync_with_all()
         {
             return;
@@ -49,6 +50,9 @@ impl Node {
             // The other edits and the conversion of late additions follow in the next versions.
             let transaction = Transaction::new(vec![EntryChange::Rows(rows).into()], source);
             return self.edits.enqueue(state, None, Command::Commit(transaction));
+        }
+        if !may_convert {
+            return;
         }
         if state.editable(&policy_zone()).is_some() && self.edits.blocking(state).rows.convertible().next().is_some() {
             conversions.push(("rows", vec![Part::Config(BlockingChange::Convert.into())]));

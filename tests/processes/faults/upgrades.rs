@@ -482,6 +482,28 @@ fn the_removal_of_a_client_wins_when_the_previous_release_moves_its_group_concur
 
 #[test]
 #[ignore = "needs history: builds the previous release"]
+fn the_removal_of_a_record_applies_to_its_moved_row_before_the_last_node_is_upgraded() {
+    let mut cluster = Cluster::start_program(2, &release(PREVIOUS), &[]);
+    let edit = |node: &Node, line: &str| own_command(node, &["record", "batch", "rpz", line]);
+    own_command(&cluster.nodes[1], &["block", "ads.example"]);
+    edit(&cluster.nodes[1], "add kids.rpz-group TXT 192.0.2.1\nadd kids.rpz-group TXT 192.0.2.2");
+    cluster.await_equal();
+    upgrade(&mut cluster.nodes[0]);
+    until("both members", || cluster.nodes[0].sees_alive(2));
+    cluster.nodes[1].kill();
+    cluster.nodes[0].told(&["group", "add", "kids", "192.0.2.3"]);
+    cluster.nodes[0].kill();
+    cluster.nodes[1].start();
+    edit(&cluster.nodes[1], "remove kids.rpz-group TXT 192.0.2.1");
+    cluster.nodes[0].start();
+    for node in &cluster.nodes {
+        let has = |client| own_command(node, &["group", "list"]).contains(client);
+        until("both changes", || ["192.0.2.1", "192.0.2.2", "192.0.2.3"].map(has) == [false, true, true]);
+    }
+}
+
+#[test]
+#[ignore = "needs history: builds the previous release"]
 fn the_records_that_the_previous_release_edits_during_an_upgrade_become_rows() {
     let mut cluster = Cluster::start_program(2, &release(PREVIOUS), &[]);
     let edit = |node: &Node, line: &str| own_command(node, &["record", "batch", "rpz", line]);

@@ -139,6 +139,16 @@ fn a_client_with_a_known_version_gets_the_difference_in_the_order_of_rfc_1995() 
 }
 
 #[test]
+fn no_difference_has_the_former_password_of_a_list() {
+    let mut old = content("rpz.", "rpz. NS ns.other.\nads.rpz-list.rpz. TXT http://ann:s3cret@lists.example/");
+    old.soa.serial = 5;
+    let (ask, new) = (Ask::new("rpz.", "IXFR").tcp().allowed().knowing(5), content("rpz.", "rpz. NS ns.other."));
+    let messages = transfer_since(&ask, &zones([new]), Some(&Zone::from_content(&old)));
+    let lines = Vec::from_iter(messages.iter().flat_map(Reply::answers));
+    assert!(lines.len() == 3 && lines[1] == "rpz. NS ns.other.", "{lines:?}");
+}
+
+#[test]
 fn a_name_below_a_dname_is_in_no_transfer_until_the_dname_is_removed() {
     let (dname, below) = ("d.example. DNAME other.", "a.d.example. A 192.0.2.1");
     let version = |records: &[&str]| content("example.", &format!("example. NS ns.other.\n{}", records.join("\n")));

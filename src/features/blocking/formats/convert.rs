@@ -77,6 +77,9 @@ pub fn convert(
     if whole.contains(NO_BREAK_SPACE) {
         whole = whole.replace(NO_BREAK_SPACE, " ");
     }
+    if memchr::memchr_iter(b'\r', whole.as_bytes()).any(|at| whole.as_bytes().get(at + 1) != Some(&b'\n')) {
+        whole = whole.replace("\r\n", "\n").replace('\r', "\n");
+    }
     let text = whole.as_str();
     let allows = purpose == ListPurpose::Allow;
     if let Some(form) = policy_zone::form_of(text) {
@@ -272,7 +275,7 @@ mod tests {
     fn every_usual_form_is_read() {
         let hosts = "# ads\n127.0.0.1 localhost\n::1 ip6-localhost\n0.0.0.0 Ads.Example.net b.example.net # two\n";
         let names = "\u{feff}b.example.net\r\nads.example.net\nads.example.net\n";
-        for list in [hosts, names] {
+        for list in [hosts, names, "# ads\rb.example.net\n# more\rads.example.net\r"] {
             let records = converted(list);
             assert_eq!(records.len(), 2, "{records:?}");
             assert!(records[0].starts_with("ads.example.net") && records[0].ends_with("CNAME ."), "{records:?}");

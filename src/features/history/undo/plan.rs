@@ -227,6 +227,11 @@ impl Planner<'_> {
         if is_deployment {
             self.plan.warnings.extend(self.adopted_records(entry).await?);
         }
+        if let Some(id) = self.late_removal(entry).await? {
+            return Err(not_undone(format_args!(
+                "the records had become rows, so another change has removed those; `grapevine undo --id {id}` restores them"
+            )));
+        }
         let [before, after_it] = self.versions(zone, [before, after]).await?;
         let zones = Arc::clone(&self.shared.cluster.zones.load());
         let tables = zones.state().tables();
@@ -236,11 +241,6 @@ impl Planner<'_> {
             return Err(not_undone(format_args!(
                 "{name} was converted from records of the zone imported since; change it with `grapevine local set` or \
                  `grapevine local remove`"
-            )));
-        }
-        if let Some(id) = self.late_removal(entry).await? {
-            return Err(not_undone(format_args!(
-                "the records had become rows, so another change has removed those; `grapevine undo --id {id}` restores them"
             )));
         }
         let (edit, mut inverse) = ((*zone == policy_zone()).then(|| before.diff(&after_it)), after_it.diff(&before));
@@ -282,9 +282,9 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// The change that has applied an edit to the rows, if the edit arrived here after the conversion of its records.
+    /// The change that has applied an edit to the rows, if the edit was concurrent with the move of its records.
     async fn late_removal(&self, entry: &HistoryEntry) -> Result<Option<String>, ApiError> {
-        let made = entry.cause.made().filter(|_| is_screened(&entry.zone) && entry.removed == 0);
+        let made = entry.cause.made().filter(|_| is_screened(&entry.zone));
         let Some(set) = made.map(|made| late_removal_set(&entry.zone, made.dot)) else { return Ok(None) };
         let visit = |_, later: HistoryEntry| match later.cause.made()?.source.set() {
             Some(id) if id.starts_with(&set) => Some(later.change_id()),
