@@ -80,15 +80,13 @@ pub use batch::{Batch, BatchError, MAX_TTL, SoaChange, TtlWrite};
 pub use catalog::stub_owner;
 pub use catalog::{
     Catalog, ListedZone, NoteKind, Stub, awaited_zones, catalog_genesis, catalog_notes, catalog_notes_of,
-    deleted_zones, following_zones, is_deleted, with_members,
+    change_catalog_notes, deleted_zones, following_zones, is_deleted, with_members, zone_label,
 };
 pub use catalog_draft::CatalogDraft;
 pub use declare::{Declaration, Declared};
 pub use edit::{EditMode, EditRequest, EditTerms};
 pub use edit_error::EditError;
 
-pub use catalog::change_catalog_notes;
-pub use catalog::zone_label;
 pub use catalog_rows::CatalogRows;
 pub use change::{ChangeKey, TAKEN_OVER, change_key};
 pub use change_kind::ChangeKind;

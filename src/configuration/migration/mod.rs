@@ -20,19 +20,14 @@ pub(crate) mod policy;
 mod screen;
 
 pub(crate) use format_row::Format;
-pub use imported::closer_imported_name;
-pub use imported::imported_names;
-pub use imported::is_imported;
-pub use late_removals::CONVERSION;
-pub use late_removals::late_removal_set;
-pub use late_removals::late_removals;
+pub use imported::{closer_imported_name, imported_names, is_imported};
+pub use late_removals::{CONVERSION, late_removal_set, late_removals};
 pub(crate) use old_records::OldRecords;
 pub use policy::{
     IgnoredRecord, PolicyKind, PolicyRecord, PolicyRecords, PolicyRows, PolicyWriter, has_locked_url, moved_rows,
     seal_lists, without_list_secret, without_list_secrets,
 };
-pub use screen::has_convertible_rows;
 pub use screen::{
-    converted_name, dropped_old_form, has_imported_names, has_old_forms, is_old_form, is_screened, screen_changes,
-    screen_zone, with_old_forms_of,
+    converted_name, dropped_old_form, has_convertible_rows, has_imported_names, has_old_forms, is_old_form,
+    is_screened, screen_changes, screen_zone, with_old_forms_of,
 };

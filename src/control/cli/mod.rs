@@ -20,13 +20,11 @@ pub use age::ago;
 pub use changes::{WaitArgs, ask_policy, change_policy, change_set, os_user, parse_timeout};
 pub use confirm::ConfirmArgs;
 pub use control::{ControlArgs, JsonArgs, OutputArgs, ask};
-pub use exit::Exit;
-pub use exit::{CommandFailure, OrExit};
+pub use exit::{CommandFailure, Exit, OrExit};
 pub use held::save_is_held;
-pub use outcome::outcome;
 pub use outcome::{
-    exit_of, exit_of_set, print_edit, print_policy_change, print_set, render_changes, show_policy_change, summary,
-    unsettled, warn_of_missing,
+    exit_of, exit_of_set, outcome, print_edit, print_policy_change, print_set, render_changes, show_policy_change,
+    summary, unsettled, warn_of_missing,
 };
 pub use output::{Colour, WIDTH, eprint, paint, print, print_json, print_update, warn, wrap};
 pub use show::ShowArgs;

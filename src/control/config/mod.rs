@@ -28,7 +28,6 @@ pub use error::{ConfigError, ConfigErrors, RootFileError, SettingPlace};
 pub use file::{is_setting, unknown_setting};
 pub use gossip::{GOSSIP_PORT, GossipConfig, Seed};
 pub use layers::{EffectiveValue, Overrides};
-pub use load::loopback;
-pub use load::{Config, DnsConfig, FIRST_SETTINGS, FIRST_USER, HttpConfig, LogConfig};
+pub use load::{Config, DnsConfig, FIRST_SETTINGS, FIRST_USER, HttpConfig, LogConfig, loopback};
 pub use settings::{Flag, SETTINGS, Setting};
 pub use value::{LogFormat, query_age};

@@ -10,5 +10,4 @@ pub use dns64::Dns64;
 pub use mac_address::HardwareAddress;
 pub use nat64::Nat64Prefix;
 pub use network::{allowed_networks, network, reverse_name, reverse_zones, unmapped};
-pub use public::reached_by;
-pub use public::{is_private, is_public};
+pub use public::{is_private, is_public, reached_by};

@@ -18,8 +18,7 @@ mod mark;
 mod own_name;
 
 pub use addresses::NameAddresses;
-pub use derive::without_targets;
-pub use derive::{DerivedZones, derive, has_wrong_digest};
+pub use derive::{DerivedZones, derive, has_wrong_digest, without_targets};
 pub use mark::{AliasObservation, AliasTarget, Observation, ProbeFailure, Verdict, replace_observations};
 pub use own_name::{MAX_HOPS, OwnName, checked_end, next_name};
 

@@ -74,8 +74,7 @@ pub use name::{
     MAX_LABEL, MAX_NAME, Name, NameError, NameHasher, NameMap, canonical_cmp, is_wire_at_or_below, skip_name,
     wire_name_len, wire_parent,
 };
-pub use name_entry::in_order;
-pub use name_entry::{Block, NameEntry, Rrsets};
+pub use name_entry::{Block, NameEntry, Rrsets, in_order};
 pub use name_hash::NameHash;
 pub use name_set::{NO_NAME, NameSetBuilder, PackedName, PackedRule};
 pub use nsec3_chain::nsec3_hash;

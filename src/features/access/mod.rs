@@ -10,6 +10,7 @@ mod state;
 pub use commands::credentials::report_unconfirmed;
 pub(crate) use commands::credentials::revoke;
 pub use credentials::{CredentialsReport, LastUse, MadeBy, RefusedReport, SilentMember};
-pub use handlers::{ADD_RULE, ADD_TSIG_KEYS, REMOVE_RULE, REMOVE_TSIG_KEY, RULES, TSIG_KEYS};
-pub use handlers::{AddKeys, AddedRule, SharedKey};
+pub use handlers::{
+    ADD_RULE, ADD_TSIG_KEYS, AddKeys, AddedRule, REMOVE_RULE, REMOVE_TSIG_KEY, RULES, SharedKey, TSIG_KEYS,
+};
 pub use state::AccessFeature;

@@ -5,10 +5,5 @@ mod left_out;
 mod syntax;
 
 pub use key::{KeyFile, read_keys};
-pub use left_out::LeftOuts;
-pub use left_out::{LeftOut, LeftOutReason};
-pub use syntax::inherited;
-pub use syntax::is_yes;
-pub use syntax::last;
-pub use syntax::value;
-pub use syntax::{Load, Place, Statement, SyntaxError, expand, parse};
+pub use left_out::{LeftOut, LeftOutReason, LeftOuts};
+pub use syntax::{Load, Place, Statement, SyntaxError, expand, inherited, is_yes, last, parse, value};

@@ -17,5 +17,4 @@ mod votes;
 
 pub(crate) use commands::list::render_check;
 pub use report::{AddressHealth, CheckReport, CheckedAddress, ProbeResult};
-pub use state::ChecksFeature;
-pub use state::ProbeSockets;
+pub use state::{ChecksFeature, ProbeSockets};

@@ -21,7 +21,6 @@ pub(crate) mod sharing;
 mod state;
 
 pub(crate) use handlers::DeviceNames;
-pub use handlers::{DEVICES, DeviceReport};
-pub use handlers::{DevicesReport, NameDevice};
+pub use handlers::{DEVICES, DeviceReport, DevicesReport, NameDevice};
 pub use known_devices::KnownDevices;
 pub use state::DevicesFeature;

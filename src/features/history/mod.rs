@@ -13,12 +13,10 @@ pub(crate) mod tables;
 pub(crate) mod undo;
 mod undone;
 
-pub use change_set::COMMIT_SET;
-pub use change_set::{ChangeSet, DeclareOne, EditOne, NamesFor, OneChange};
+pub use change_set::{COMMIT_SET, ChangeSet, DeclareOne, EditOne, NamesFor, OneChange};
 pub(crate) use commands::blame::origin_of;
 pub use conflicts::CONFLICTS;
-pub use log::SHOW;
-pub use log::ZONE_LOG;
+pub use log::{SHOW, ZONE_LOG};
 pub(crate) use reports::CHANGES;
 pub use reports::{ConflictsReport, DiffReport, Dropped, LogReport, RollbackReport, VersionReport, ZoneChange};
 pub use state::HistoryFeature;

@@ -6,7 +6,6 @@ mod handlers;
 mod jobs;
 mod state;
 
-pub use handlers::LOCAL;
-pub use handlers::LocalRequest;
+pub use handlers::{LOCAL, LocalRequest};
 pub(crate) use handlers::{answered_owner, local_matches, local_names, signed_device_domain};
 pub use state::LocalFeature;

@@ -22,8 +22,7 @@ mod warnings;
 
 pub use adoption::Adopted;
 pub use catalog_request::KEEP_CATALOG;
-pub use handlers::MIRROR;
 pub(crate) use handlers::follow_command;
-pub use handlers::{MirrorReport, MirrorRequest};
+pub use handlers::{MIRROR, MirrorReport, MirrorRequest};
 pub(crate) use properties::removed_properties;
 pub use state::{NotifiedZones, SecondaryFeature};

@@ -13,15 +13,11 @@ mod table_conflicts;
 mod validation;
 mod without_effect;
 
-pub use change::CHANGE_SETTING;
 pub(crate) use change::SERVICE;
-pub use change::{ChangeSetting, ChangedSetting, UndoSetting};
+pub use change::{CHANGE_SETTING, ChangeSetting, ChangedSetting, UndoSetting};
 pub use commands::change_as;
-pub use report::SETTINGS;
-pub use report::SETTINGS_LOG;
-pub use report::SettingsReport;
 pub(crate) use report::addresses;
+pub use report::{SETTINGS, SETTINGS_LOG, SettingsReport};
 pub(crate) use state::SettingValidator;
-pub use state::SettingsFeature;
-pub use state::SharedSettings;
+pub use state::{SettingsFeature, SharedSettings};
 pub use table_conflicts::ConfigurationConflict;

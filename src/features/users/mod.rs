@@ -11,8 +11,7 @@ pub(crate) mod token;
 
 pub(crate) use commands::password::ask_new_hash;
 pub(crate) use commands::user::page_url;
-pub use handlers::ADD_USER;
-pub use handlers::{SetUser, UserReport};
+pub use handlers::{ADD_USER, SetUser, UserReport};
 pub use password::hash_password;
 pub use session::{LogIn, NewPassword, SessionReport};
 pub use state::UsersFeature;

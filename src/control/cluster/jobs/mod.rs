@@ -8,6 +8,5 @@ mod runner;
 mod tests;
 
 pub use job::{Job, Owner};
-pub use results::JobResults;
-pub use results::JobStatus;
+pub use results::{JobResults, JobStatus};
 pub(crate) use runner::run_job;
