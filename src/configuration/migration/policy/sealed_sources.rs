@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use grapevine_dns::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Zone, rdata};
 
-use crate::encryption::{KeySealer, is_sealed_url, without_secrets};
+use crate::encryption::{KeySealer, is_sealed_url, without_credentials, without_secrets};
 use crate::policy::policy_zone;
 
 fn is_source(owner: &Name) -> bool {
@@ -41,12 +41,13 @@ pub fn seal_lists(sealer: &KeySealer, policy_zone: &Zone, again_only: bool) -> V
     changes
 }
 
-/// The record of a list without the secrets in its URL, as the history shows it. `None` if it has none, or if they are encrypted.
+/// The record of a list without the secrets in its URL, as the history shows it. `None` if it has no password or token, or
+/// if they are encrypted.
 pub fn without_list_secret(record: &Record) -> Option<Record> {
     let is_list = record.rtype == RecordType::TXT && is_source(&record.owner);
     let text = is_list.then(|| rdata::joined_strings(record.rdata.as_wire()))?.filter(|text| !is_sealed_url(text))?;
-    let shown = without_secrets(&text);
-    (shown != text).then(|| Record { rdata: rdata::txt(&[shown.replace('…', "...")]), ..record.clone() })
+    let shown = (without_credentials(&text) != text).then(|| without_secrets(&text).replace('…', "..."))?;
+    Some(Record { rdata: rdata::txt(&[shown]), ..record.clone() })
 }
 
 /// The same for a version of a zone.
