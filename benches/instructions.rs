@@ -19,7 +19,7 @@ use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange, Entry
 use grapevine_configuration::dnssec::Signer;
 use grapevine_configuration::tables::Author;
 use grapevine_configuration::view::{View, ViewEdit, ViewZones};
-use grapevine_dns::zone::{Change, Soa, Zone, ZoneContent, ZoneSet, catalog_name};
+use grapevine_dns::zone::{Change, Soa, Zone, ZoneContent, ZoneSet, metazone_name};
 
 const TABLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/benches/instructions.txt");
 const HEAD: &str = "# Instructions of one answer by kind of question. See instructions.rs.\n";
@@ -63,13 +63,13 @@ fn ten_views() -> ClusterSnapshot {
         zones.insert(Arc::new(questions::parse(&questions::text(10)).zone().in_view(&view.name).expect("short names")));
         rows.apply(&EntryChange::View(ViewEdit::Add(view))).expect("a valid view");
     }
-    let mut catalog = ZoneContent::new(catalog_name(), Soa::inherited());
+    let mut metazone = ZoneContent::new(metazone_name(), Soa::inherited());
     for change in rows.finish().expect("valid rows").0 {
         if let Change::Add(record) = change {
-            catalog.add(record);
+            metazone.add(record);
         }
     }
-    zones.insert(Arc::new(Zone::from(catalog)));
+    zones.insert(Arc::new(Zone::from(metazone)));
     let written = ClusterSnapshot::from(zones);
     let served = written.served(ViewZones::default().of(written.zones(), written.views(), &Signer::default()));
     assert_eq!(served.of_client([127, 0, 0, 1].into()).len(), 1, "the client's view has its own zone");

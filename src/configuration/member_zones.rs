@@ -7,8 +7,8 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use grapevine_dns::zone::{Name, NameEntry, RecordType, Zone, catalog_name, rdata, wire_parent};
-use grapevine_replication::{NoteKind, catalog_notes, is_deleted};
+use grapevine_dns::zone::{Name, NameEntry, RecordType, Zone, metazone_name, rdata, wire_parent};
+use grapevine_replication::{NoteKind, metazone_notes, is_deleted};
 
 use crate::cluster_state::ClusterSnapshot;
 use crate::policy::policy_zone;
@@ -19,7 +19,7 @@ const CHANGE_OF_OWNERSHIP: &[u8] = b"coo";
 
 /// A zone in a catalog.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct CatalogEntry {
+struct MetazoneEntry {
     /// The label that identifies it.
     label: Vec<u8>,
     /// The catalog that may take it over.
@@ -29,7 +29,7 @@ struct CatalogEntry {
 /// The consumed catalogs with their member zones.
 #[derive(Clone, Debug)]
 struct FollowedCatalogs {
-    catalogs: Vec<(SecondaryZone, BTreeMap<Name, CatalogEntry>)>,
+    catalogs: Vec<(SecondaryZone, BTreeMap<Name, MetazoneEntry>)>,
     /// For zones that several catalogs list, the one that had it first.
     first: BTreeMap<Name, Name>,
 }
@@ -55,19 +55,19 @@ impl FollowedCatalogs {
     fn read(zones: &ClusterSnapshot) -> FollowedCatalogs {
         let listed = |origin| zones.get(origin).map_or_default(|catalog| members(catalog));
         let catalogs = catalogs(zones).map(|mirror| (mirror.clone(), listed(&mirror.origin))).collect();
-        let first = catalog_notes(zones, NoteKind::Member);
+        let first = metazone_notes(zones, NoteKind::Member);
         let first = first.iter().filter_map(|text| text.split_once(' '));
         let first = first.filter_map(|(zone, catalog)| Some((zone.parse().ok()?, catalog.parse().ok()?)));
         FollowedCatalogs { catalogs, first: first.collect() }
     }
 
     /// The catalogs that list a zone.
-    fn listing<'c>(&'c self, zone: &Name) -> impl Iterator<Item = (&'c SecondaryZone, &'c CatalogEntry)> {
+    fn listing<'c>(&'c self, zone: &Name) -> impl Iterator<Item = (&'c SecondaryZone, &'c MetazoneEntry)> {
         self.catalogs.iter().filter_map(move |(catalog, members)| Some((catalog, members.get(zone)?)))
     }
 
     /// The catalog that a zone belongs to.
-    fn owner(&self, zone: &Name) -> Option<(&SecondaryZone, &CatalogEntry)> {
+    fn owner(&self, zone: &Name) -> Option<(&SecondaryZone, &MetazoneEntry)> {
         let among = |name: &Name| self.listing(zone).find(|(catalog, _)| catalog.origin == *name);
         let mut owner = self.first.get(zone).and_then(among).or_else(|| self.listing(zone).next())?;
         // Catalogs that name each other do not keep this from ending.
@@ -162,7 +162,7 @@ pub fn reassigned_members(before: &ClusterSnapshot, zones: &ClusterSnapshot) -> 
 
 /// Whether no catalog may add a zone with this name. Its primary could otherwise write the cluster's views or policy.
 pub fn is_reserved(origin: &Name) -> bool {
-    origin.has_view() || [policy_zone(), catalog_name()].contains(origin)
+    origin.has_view() || [policy_zone(), metazone_name()].contains(origin)
 }
 
 /// Whether the name is reserved, or belongs to a zone that does not follow a primary.
@@ -262,8 +262,8 @@ fn member_pointers(catalog: &Zone) -> impl Iterator<Item = (NameEntry<'_>, &[u8]
 }
 
 /// The zones that a catalog of another name server lists.
-fn members(catalog: &Zone) -> BTreeMap<Name, CatalogEntry> {
-    let mut found = BTreeMap::<Name, CatalogEntry>::new();
+fn members(catalog: &Zone) -> BTreeMap<Name, MetazoneEntry> {
+    let mut found = BTreeMap::<Name, MetazoneEntry>::new();
     let first = |entry: NameEntry<'_>| Name::from_wire(entry.get(RecordType::PTR)?.rdatas().next()?).ok();
     for (owner, zone) in member_nodes(catalog) {
         let label = owner.labels().next().unwrap_or_default().to_vec();
@@ -271,7 +271,7 @@ fn members(catalog: &Zone) -> BTreeMap<Name, CatalogEntry> {
         let successor = property.and_then(|property| first(catalog.get(property.as_wire())?));
         // Earlier releases accepted a catalog that has a zone twice. The choice is the same on all nodes.
         if found.get(&zone).is_none_or(|known| label < known.label) {
-            found.insert(zone, CatalogEntry { label, successor });
+            found.insert(zone, MetazoneEntry { label, successor });
         }
     }
     found

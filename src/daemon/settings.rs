@@ -7,7 +7,7 @@ use std::time::Duration;
 use grapevine_configuration::cluster_state::Decisions;
 use grapevine_configuration::settings::{CheckedValue, NodeSetting, SettingLog, ValueSource};
 use grapevine_control::config::{ClusterValues, Config, RefusedValues, SETTINGS, SettingError, SettingPlace};
-use grapevine_dns::zone::{ZoneSet, catalog_name};
+use grapevine_dns::zone::{ZoneSet, metazone_name};
 use grapevine_features::settings::SharedSettings;
 use grapevine_io::ports::Published;
 use grapevine_io::resolver::{ResolverSettings, UpstreamAddress, any_answers};
@@ -148,7 +148,7 @@ pub(super) struct SettingsFollower {
 impl SettingsFollower {
     pub(super) async fn run(mut self) {
         // A node that joins takes over what the others use.
-        let mut has_joined = self.published.borrow().get(&catalog_name()).is_some();
+        let mut has_joined = self.published.borrow().get(&metazone_name()).is_some();
         let mut try_again = Instant::now();
         let (mut wanted, mut read) = (self.used.wanted.clone(), None::<Arc<Decisions>>);
         loop {
@@ -170,7 +170,7 @@ impl SettingsFollower {
                 }
                 try_again = Instant::now() + TRY_AGAIN;
             }
-            has_joined |= zones.get(&catalog_name()).is_some();
+            has_joined |= zones.get(&metazone_name()).is_some();
             drop(zones);
             read = Some(newest);
 

@@ -5,7 +5,7 @@
 
 use data_encoding::HEXLOWER;
 use grapevine_dns::codec;
-use grapevine_dns::zone::{Change, Name, catalog_name};
+use grapevine_dns::zone::{Change, Name, metazone_name};
 
 use crate::{Cause, ChangeKind, ClientRequest, EditSource, HistoryEntry};
 
@@ -119,8 +119,8 @@ impl HistoryEntry {
     pub fn change_id(&self) -> Option<String> {
         let made = self.cause.made()?;
         let of_edit = || {
-            // Creations and deletions are edits of the catalog.
-            let edited = if matches!(self.cause, Cause::Edit(_)) { &self.zone } else { &catalog_name() };
+            // Creations and deletions are edits of the metazone.
+            let edited = if matches!(self.cause, Cause::Edit(_)) { &self.zone } else { &metazone_name() };
             short_hash(&format!("{edited} {} {} {} {}", self.zone, made.dot.actor, made.dot.seq, made.hlc.wall_ms()))
         };
         Some(match &made.source.request {

@@ -3,20 +3,20 @@
 
 use std::sync::Arc;
 
-use grapevine_dns::zone::{DeltaRecorder, Record, RecordKey, Zone, ZoneDelta, catalog_name};
+use grapevine_dns::zone::{DeltaRecorder, Record, RecordKey, Zone, ZoneDelta, metazone_name};
 
-use crate::catalog::TTL;
+use crate::metazone::TTL;
 use crate::notes::is_note;
 use crate::{Authorship, Batch, Cause, EditOrigin, HistoryEntry, HistoryHead, Replica, Write};
 
 impl Replica {
-    /// Whether the catalog's records at this owner belong to the configuration: a logged row, or a note about a zone.
+    /// Whether the metazone's records at this owner belong to the configuration: a logged row, or a note about a zone.
     pub(super) fn is_configuration(&self, owner: &[u8]) -> bool {
         self.rows.is_logged(owner) || is_note(owner)
     }
 
-    /// Records the decisions in these edits of the catalog. `before` is the catalog without them. If there is no edit, a member has
-    /// sent the whole catalog.
+    /// Records the decisions in these edits of the metazone. `before` is the metazone without them. If there is no edit, a member has
+    /// sent the whole metazone.
     pub(super) fn record_decisions(&mut self, before: &Zone, edits: &[Arc<Batch>]) -> Vec<Write> {
         let entries = match edits {
             [] => self.received(before).into_iter().collect(),
@@ -24,8 +24,8 @@ impl Replica {
         };
         let told = entries.into_iter().map(|entry| {
             let count = 1 + self.heads.get(&entry.zone).map_or(0, |head| head.count);
-            let (version, serial) = (self.catalog_state().version().clone(), self.catalog_state().serial());
-            let head = HistoryHead { incarnation: Some(self.catalog_id()), version, serial, count };
+            let (version, serial) = (self.metazone_state().version().clone(), self.metazone_state().serial());
+            let head = HistoryHead { incarnation: Some(self.metazone_id()), version, serial, count };
             self.heads.insert(entry.zone.clone(), head.clone());
             Write::History { entry: Arc::new(entry), head }
         });
@@ -34,12 +34,12 @@ impl Replica {
 
     /// Records those that a crash kept from the history.
     pub(super) fn record_missed_decisions(&mut self) -> Vec<Write> {
-        let told = self.heads.get(&catalog_name()).map(|head| head.version.clone());
-        let missed = told.and_then(|told| self.catalog_zone().delta(&told)).unwrap_or_default();
-        if missed.is_empty() { Vec::new() } else { self.record_decisions(&self.catalog_snapshot().clone(), &missed) }
+        let told = self.heads.get(&metazone_name()).map(|head| head.version.clone());
+        let missed = told.and_then(|told| self.metazone_zone().delta(&told)).unwrap_or_default();
+        if missed.is_empty() { Vec::new() } else { self.record_decisions(&self.metazone_snapshot().clone(), &missed) }
     }
 
-    /// The entry for an edit of the catalog, if it changes the configuration.
+    /// The entry for an edit of the metazone, if it changes the configuration.
     pub(super) fn decided(&self, batch: &Batch) -> Option<HistoryEntry> {
         let is_listed = |owner: &[u8]| match (batch.source.origin, &batch.source.request) {
             (EditOrigin::System, None) => false,
@@ -52,13 +52,13 @@ impl Replica {
         let record = |key: &RecordKey| is_listed(key.owner.as_wire()).then(|| key.clone().with_ttl(TTL));
         let removed: Vec<Record> = batch.removes.iter().filter_map(|(key, _)| record(key)).collect();
         let added: Vec<Record> = batch.adds.iter().filter_map(record).collect();
-        let soa = self.catalog_state().soa();
+        let soa = self.metazone_state().soa();
         let delta = ZoneDelta { before: soa.clone(), after: soa, removed, added };
         self.entry(Cause::Edit(Authorship::by(batch)), delta)
     }
 
     fn received(&self, before: &Zone) -> Option<HistoryEntry> {
-        let (now, mut recorder) = (self.catalog_snapshot(), DeltaRecorder::new(self.history_bytes));
+        let (now, mut recorder) = (self.metazone_snapshot(), DeltaRecorder::new(self.history_bytes));
         for (old, new) in before.differing(now) {
             if old.or(new).is_some_and(|entry| self.rows.is_logged(entry.owner())) {
                 recorder.node(old, new);
@@ -67,15 +67,15 @@ impl Replica {
         self.entry(Cause::State, recorder.finish(before.soa(), now.soa())?)
     }
 
-    /// The entry has no serials: between two of them, the catalog has changed in other ways.
+    /// The entry has no serials: between two of them, the metazone has changed in other ways.
     fn entry(&self, cause: Cause, delta: ZoneDelta) -> Option<HistoryEntry> {
         let [removed, added] = self.rows.row_counts(&delta.removed, &delta.added);
         (delta.removed.len() + delta.added.len() > 0).then(|| HistoryEntry {
-            zone: catalog_name(),
-            incarnation: Some(self.catalog_id()),
+            zone: metazone_name(),
+            incarnation: Some(self.metazone_id()),
             before: None,
             after: None,
-            version: self.catalog_state().version().hash(),
+            version: self.metazone_state().version().hash(),
             at_ms: self.now_ms,
             cause,
             removed,

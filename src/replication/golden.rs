@@ -4,7 +4,7 @@ use grapevine_dns::codec::golden::Golden;
 use grapevine_dns::zone::{Change, Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneDelta};
 use grapevine_dns::{codec, variants};
 
-use crate::catalog::change_catalog_notes;
+use crate::metazone::change_metazone_notes;
 use crate::notes::change_notes;
 use crate::owner_state::{LiveRecord, OwnerState, RrsetState};
 use crate::source_format::StoredOrigin;
@@ -152,8 +152,8 @@ fn the_golden_values_by_which_nodes_compare_zones() {
     let zone = replica.serving(&name("corp.example.")).expect("it is served").state();
     golden.text("the incarnation of a new zone", &ZoneState::genesis(&content(), 1, 7).incarnation().to_string());
     golden.text("the author of its first content", &INCARNATION.genesis_actor().to_string());
-    golden.text("the incarnation of the catalog", &catalog_genesis().incarnation().to_string());
-    golden.text("the digest of an empty catalog", &catalog_genesis().digest().to_string());
+    golden.text("the incarnation of the catalog", &metazone_genesis().incarnation().to_string());
+    golden.text("the digest of an empty catalog", &metazone_genesis().digest().to_string());
     golden.text("the digest of a zone", &zone.digest().to_string());
     golden.text("the serial of a zone", &zone.serial().to_string());
     golden.text("the digest of all zones", &replica.root().to_string());
@@ -232,20 +232,20 @@ fn the_golden_patch_of_an_older_version() {
 }
 
 #[test]
-fn the_golden_records_of_the_catalog() {
+fn the_golden_records_of_the_metazone() {
     let mut golden = Golden::lasting("catalog");
     let member = ListedZone { origin: name("corp.example."), generation: 3, incarnation: INCARNATION };
     let mut add = |what: &str, changes: &[Change]| {
         let [Change::Add(Record { owner, rtype, ttl, rdata })] = changes else { panic!("{what}: {changes:?}") };
         golden.text(what, &format!("{owner} {ttl} {rtype} {rdata:?}"));
     };
-    add("a zone", &Catalog::list(&member));
-    add("a zone of a deployment", &[Catalog::list_as_deployed(&member)]);
-    add("a zone that follows a primary", &[Catalog::list_as_mirrored(&member)]);
+    add("a zone", &Metazone::list(&member));
+    add("a zone of a deployment", &[Metazone::list_as_deployed(&member)]);
+    add("a zone that follows a primary", &[Metazone::list_as_mirrored(&member)]);
     let last = Stub { generation: 3, serial: 2_026_010_100 };
-    add("a deleted zone", &Catalog::default().delist(&member.origin, last));
+    add("a deleted zone", &Metazone::default().delist(&member.origin, last));
     for kind in [NoteKind::Silent, NoteKind::Expired, NoteKind::Member, NoteKind::Parent, NoteKind::Alias] {
-        add(&format!("a setting, {kind:?}"), &change_catalog_notes(kind, &[], &["a text".to_owned()]));
+        add(&format!("a setting, {kind:?}"), &change_metazone_notes(kind, &[], &["a text".to_owned()]));
     }
     let note = |rrset| [ZoneNote { rrset, text: "a text".to_owned() }];
     add("a note about a zone", &change_notes(&member.origin, &[], &note(None)));

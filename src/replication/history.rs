@@ -6,7 +6,7 @@
 
 use std::fmt;
 
-use grapevine_dns::zone::{DeltaRecorder, Name, Zone, ZoneDelta, catalog_name};
+use grapevine_dns::zone::{DeltaRecorder, Name, Zone, ZoneDelta, metazone_name};
 use serde::{Deserialize, Serialize};
 
 use crate::{Batch, ChangeKey, ChangeKind, Dot, EditSource, Hlc, IncarnationId, VersionHash, VersionVector};
@@ -45,7 +45,7 @@ pub struct HistoryEntry {
 pub enum Cause {
     /// The history begins here, or continues after a gap.
     Begun,
-    /// The zone was created or has arrived, with the edit of the catalog that lists it, if it is known.
+    /// The zone was created or has arrived, with the edit of the metazone that lists it, if it is known.
     Created(Option<Authorship>),
     /// An edit.
     Edit(Authorship),
@@ -182,9 +182,9 @@ pub enum HistoryError {
 }
 
 impl HistoryEntry {
-    /// Whether the entry is a change of the cluster's configuration, which the catalog holds.
+    /// Whether the entry is a change of the cluster's configuration, which the metazone holds.
     pub fn is_configuration(&self) -> bool {
-        self.zone == catalog_name()
+        self.zone == metazone_name()
     }
 
     /// Whether the entry changed only observations. Such entries serve IXFR, and the store joins old ones without their delta.

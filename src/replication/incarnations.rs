@@ -21,7 +21,7 @@ impl Replica {
     /// highest serial, then the latest signature, then the highest id.
     pub fn serving(&self, origin: &Name) -> Option<&ZoneReplica> {
         let rank = |(generation, zone): &(u64, &ZoneReplica)| (*generation, !self.is_outdated_copy(zone));
-        self.catalog()
+        self.metazone()
             .of(origin)
             .filter(|member| !self.yields(member))
             .filter_map(|member| Some((member.generation, self.listed_zone(member.incarnation)?)))
@@ -69,13 +69,13 @@ impl Replica {
 
     /// Serves the right incarnation of each listed name. Returns the writes that delete old ones.
     pub(super) fn serve_all(&mut self) -> Vec<Write> {
-        let origins: BTreeSet<Name> = self.catalog().members().map(|member| member.origin.clone()).collect();
+        let origins: BTreeSet<Name> = self.metazone().members().map(|member| member.origin.clone()).collect();
         self.in_service.retain(|origin, _| origins.contains(origin));
         self.held_back.retain(|origin| origins.contains(origin));
         self.waiting.retain(|origin| origins.contains(origin));
         self.contested.retain(|origin| origins.contains(origin));
         let mut zones: Vec<Arc<Zone>> = origins.iter().filter_map(|origin| self.choose(origin)).collect();
-        zones.push(self.catalog_snapshot().clone());
+        zones.push(self.metazone_snapshot().clone());
         self.served = Arc::new(ZoneSet::new(zones));
         self.delete_unlisted()
     }
@@ -86,7 +86,7 @@ impl Replica {
         let Some(next) = self.serving(origin) else {
             // It is listed but has not arrived. Until then the old incarnation is served, unless it was deleted: the new
             // one may never arrive, and other nodes do not have the old one any more.
-            let is_expected = self.catalog().of(origin).any(|member| !self.yields(member));
+            let is_expected = self.metazone().of(origin).any(|member| !self.yields(member));
             let is_live = |zone: &&ZoneReplica| !self.is_deleted_at(origin, zone) || self.has_returned(origin, zone);
             let present = self.in_service.get(origin).and_then(|id| self.retired.get(id));
             let old = present.into_iter().chain(self.highest_other(origin, None)).find(is_live);
@@ -126,7 +126,7 @@ impl Replica {
         let last = self.serial_to_exceed(origin, id)?;
         // The primary of a mirrored zone may have begun anew, with a lower serial. That is the next round of serials.
         let is_newer = self.zones.get(&id).is_some_and(|zone| zone.state().serial() > last);
-        if is_newer && self.catalog().is_mirrored(id) {
+        if is_newer && self.metazone().is_mirrored(id) {
             return None;
         }
         let last = served_serial(last);
@@ -142,9 +142,9 @@ impl Replica {
         let other = self.highest_other(origin, Some(id)).filter(|zone| self.may_stand_in(origin, zone));
         let meanwhile = other.map(|zone| zone.snapshot().clone());
         // A raised serial could outrank the next version of a secondary zone, which is on its way.
-        let is_awaited = |id| self.catalog().is_mirrored(id) && self.listed_zone(id).is_none();
+        let is_awaited = |id| self.metazone().is_mirrored(id) && self.listed_zone(id).is_none();
         let newest = self.next_generation(origin);
-        let awaits_transfer = self.catalog().of(origin).any(|it| it.generation == newest && is_awaited(it.incarnation));
+        let awaits_transfer = self.metazone().of(origin).any(|it| it.generation == newest && is_awaited(it.incarnation));
         if whole {
             // No edit by this node may raise its serial.
             self.waiting.remove(origin);
@@ -161,7 +161,7 @@ impl Replica {
     /// The highest serial of the name's other incarnations here, and of its deleted ones.
     fn serial_to_exceed(&self, origin: &Name, id: IncarnationId) -> Option<u64> {
         let other = self.highest_other(origin, Some(id)).map(|zone| zone.state().serial());
-        other.max(self.catalog().deleted_serial(origin))
+        other.max(self.metazone().deleted_serial(origin))
     }
 
     /// Whether an incarnation may be served until another one can be. It may not if its serial is below that of a
@@ -173,7 +173,7 @@ impl Replica {
 
     /// Whether a zone of this name was deleted at the serial of this incarnation or at a higher one.
     fn is_deleted_at(&self, origin: &Name, zone: &ZoneReplica) -> bool {
-        self.catalog().stub(origin).is_some_and(|stub| stub.serial >= zone.state().serial())
+        self.metazone().stub(origin).is_some_and(|stub| stub.serial >= zone.state().serial())
     }
 
     /// Whether this is the served incarnation, and was created after the last deletion. A whole zone can return with the serial
@@ -181,26 +181,26 @@ impl Replica {
     fn has_returned(&self, origin: &Name, zone: &ZoneReplica) -> bool {
         let (id, serial) = (zone.state().incarnation(), zone.state().serial());
         let id_after = |stub: Stub| ZoneState::genesis(zone.snapshot(), stub.generation + 1, serial).incarnation();
-        self.in_service.get(origin) == Some(&id) && self.catalog().stub(origin).map(id_after) == Some(id)
+        self.in_service.get(origin) == Some(&id) && self.metazone().stub(origin).map(id_after) == Some(id)
     }
 
     /// The incarnation with the highest serial among those of a name that are here, except one.
     fn highest_other(&self, origin: &Name, but: Option<IncarnationId>) -> Option<&ZoneReplica> {
-        let listed = self.catalog().of(origin).filter_map(|member| self.listed_zone(member.incarnation));
+        let listed = self.metazone().of(origin).filter_map(|member| self.listed_zone(member.incarnation));
         let retired = self.retired.values().filter(|zone| zone.state().zone() == origin);
         let others = listed.chain(retired).filter(|zone| Some(zone.state().incarnation()) != but);
         others.max_by_key(|zone| zone.state().serial())
     }
 
     /// Deletes incarnations that are not listed any more, once their serial is safe: the next one is served above it,
-    /// or the catalog has it.
+    /// or the metazone has it.
     pub(super) fn delete_unlisted(&mut self) -> Vec<Write> {
         let mut gone = Vec::new();
         for (incarnation, zone) in &self.retired {
             let (origin, serial) = (zone.state().zone(), zone.state().serial());
-            let listed = self.catalog().of(origin).next().is_some();
+            let listed = self.metazone().of(origin).next().is_some();
             let safe = match self.in_service.get(origin) {
-                Some(id) => self.catalog().contains(*id),
+                Some(id) => self.metazone().contains(*id),
                 None => self.is_deleted_at(origin, zone),
             };
             if safe {
@@ -209,7 +209,7 @@ impl Replica {
                 self.wanted.insert(Wanted::Remember { zone: origin.clone(), serial });
             }
         }
-        if self.is_catalog_staged() {
+        if self.is_metazone_staged() {
             self.forgotten.extend(&gone);
         }
         let removed = gone.into_iter().filter_map(|id| self.retired.remove_entry(&id));
@@ -298,7 +298,7 @@ mod tests {
         for batch in made_and_deleted_elsewhere() {
             replica.ingest(batch);
         }
-        let stub = replica.catalog().stub(&zone()).expect("the other node left one");
+        let stub = replica.metazone().stub(&zone()).expect("the other node left one");
         let served = replica.served().get(&zone()).cloned().expect("this node's listing was not seen by the deletion");
         assert!(stub.serial >= served.serial(), "so another incarnation would have to rise above it first");
         let mut again = Replica::load(saved(&mut replica), &()).0;

@@ -11,9 +11,9 @@
 //! - Configuration changes in the history: `decided`.
 
 mod batch;
-mod catalog;
-mod catalog_draft;
-mod catalog_rows;
+mod metazone;
+mod metazone_draft;
+mod metazone_rows;
 mod change;
 mod change_kind;
 mod copied_set;
@@ -77,17 +77,17 @@ mod zone_replica;
 
 pub use batch::{Batch, BatchError, MAX_TTL, SoaChange, TtlWrite};
 #[cfg(any(test, feature = "testing"))]
-pub use catalog::stub_owner;
-pub use catalog::{
-    Catalog, ListedZone, NoteKind, Stub, awaited_zones, catalog_genesis, catalog_notes, catalog_notes_of,
-    change_catalog_notes, deleted_zones, following_zones, is_deleted, with_members, zone_label,
+pub use metazone::stub_owner;
+pub use metazone::{
+    Metazone, ListedZone, NoteKind, Stub, awaited_zones, metazone_genesis, metazone_notes, metazone_notes_of,
+    change_metazone_notes, deleted_zones, following_zones, is_deleted, with_members, zone_label,
 };
-pub use catalog_draft::CatalogDraft;
+pub use metazone_draft::MetazoneDraft;
 pub use declare::{Declaration, Declared};
 pub use edit::{EditMode, EditRequest, EditTerms};
 pub use edit_error::EditError;
 
-pub use catalog_rows::CatalogRows;
+pub use metazone_rows::MetazoneRows;
 pub use change::{ChangeKey, TAKEN_OVER, change_key};
 pub use change_kind::ChangeKind;
 pub use copied_set::keep_changed_copies;

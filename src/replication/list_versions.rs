@@ -8,7 +8,7 @@ use grapevine_dns::zone::{Name, NameEntry, Zone};
 
 use crate::replica::{check_content, check_receivable};
 use crate::state::ZoneState;
-use crate::{Author, Catalog, ListedZone, Replica, StageError, Staged, ZoneReplica, signing_plans};
+use crate::{Author, Metazone, ListedZone, Replica, StageError, Staged, ZoneReplica, signing_plans};
 
 /// The most bytes of changed names, old and new, in a refresh that is an edit.
 const MAX_EDIT_BYTES: usize = 256 << 10;
@@ -20,7 +20,7 @@ impl Replica {
     pub fn is_new_list_version(&self, content: &Zone, is_approved: bool) -> bool {
         let origin = content.origin();
         let Some(served) = self.current(origin).map(ZoneReplica::snapshot) else {
-            return is_approved && content.has_name_set() && self.catalog().of(origin).next().is_some();
+            return is_approved && content.has_name_set() && self.metazone().of(origin).next().is_some();
         };
         // The plan of a zone that is about to be signed must stay.
         if !signing_plans(served).is_empty() {
@@ -44,20 +44,20 @@ impl Replica {
         check_receivable(content)?;
         let origin = content.origin();
         let serving = self.serving(origin).map(|zone| zone.state().incarnation());
-        let after_deletion = self.catalog().stub(origin).map_or(0, |stub| stub.generation + 1);
+        let after_deletion = self.metazone().stub(origin).map_or(0, |stub| stub.generation + 1);
         let generation = self.next_generation(origin).max(after_deletion);
         // A version that has not arrived may have the next serial and this content, and so the same ID.
         let serials = self.last_serial(origin).unwrap_or_default() + 1..;
         let mut states = serials.map(|serial| ZoneState::genesis(content, generation, serial));
-        let state = states.find(|state| !self.catalog().contains(state.incarnation())).ok_or(StageError::Busy)?;
+        let state = states.find(|state| !self.metazone().contains(state.incarnation())).ok_or(StageError::Busy)?;
         let listed = ListedZone { origin: origin.clone(), generation, incarnation: state.incarnation() };
         let goes = |member: &&ListedZone| {
             let is_packed = self.listed_zone(member.incarnation).is_none_or(|zone| zone.snapshot().has_name_set());
             is_packed || Some(member.incarnation) == serving
         };
-        let mut changes = Catalog::list(&listed);
-        changes.push(Catalog::list_as_deployed(&listed));
-        changes.extend(self.catalog().of(origin).filter(goes).flat_map(|member| self.catalog().remove(member)));
+        let mut changes = Metazone::list(&listed);
+        changes.push(Metazone::list_as_deployed(&listed));
+        changes.extend(self.metazone().of(origin).filter(goes).flat_map(|member| self.metazone().remove(member)));
         self.stage_incarnation(state, &changes, by)
     }
 
@@ -67,7 +67,7 @@ impl Replica {
         self.serving(origin).is_some_and(|best| {
             let is_packed = |zone: &ZoneReplica| zone.snapshot().has_name_set();
             is_packed(best)
-                && self.catalog().of(origin).all(|member| self.listed_zone(member.incarnation).is_some())
+                && self.metazone().of(origin).all(|member| self.listed_zone(member.incarnation).is_some())
                 && (self.was_deleted(best.state().incarnation())
                     || signing_plans(best.snapshot()).is_empty() && self.listed_where(origin, is_packed).len() > 1)
         })

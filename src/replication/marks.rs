@@ -90,7 +90,7 @@ impl OwnerState {
 impl Replica {
     /// The number of declared records that a zone lacks. 0 if it was neither created nor changed by a deployment.
     pub fn drift(&self, zone: &ZoneState) -> usize {
-        let deployed = zone.is_deployed || self.catalog().is_deployed(zone.incarnation());
+        let deployed = zone.is_deployed || self.metazone().is_deployed(zone.incarnation());
         if deployed { zone.lost } else { 0 }
     }
 }
@@ -164,7 +164,7 @@ impl ZoneState {
     }
 
     /// The mark that removing a record leaves; `None` if the record was never declared or is marked already. The
-    /// catalog is never declared. `live` is the content of the record's owner.
+    /// metazone is never declared. `live` is the content of the record's owner.
     pub(super) fn mark_of_removal(&self, key: &RecordKey, record: &LiveRecord, live: &OwnerState) -> Option<RecordKey> {
         let declared = record.stamps.iter().any(|stamp| stamp.is_declared(self.genesis));
         mark(key).filter(|mark| declared && !self.served().is_hidden() && !live.holds(mark.rtype, mark.rdata.as_wire()))

@@ -42,7 +42,7 @@ impl From<MissedChange> for Change {
 }
 
 impl Replica {
-    /// Takes the incarnations that the catalog has stopped listing, and the copies that have lost to their originals, since the last call.
+    /// Takes the incarnations that the metazone has stopped listing, and the copies that have lost to their originals, since the last call.
     pub fn take_displaced(&mut self) -> Vec<ZoneReplica> {
         std::mem::take(&mut self.displaced)
     }

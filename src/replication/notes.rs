@@ -1,18 +1,18 @@
 //! Notes of outside tools about a zone and its RRsets, such as the comments that PowerDNS' API takes.
 //!
-//! They are TXT records in the catalog, so every node and every backup has them. No query is answered from them, and only
-//! hosts that may transfer the catalog see them. A zone's own note is at `<hash>.notes.ext.<catalog>`. Those about its
-//! RRsets are spread over names below it, so that no RRset of the catalog becomes large. Nodes of a release without notes
+//! They are TXT records in the metazone, so every node and every backup has them. No query is answered from them, and only
+//! hosts that may transfer the metazone see them. A zone's own note is at `<hash>.notes.ext.<metazone>`. Those about its
+//! RRsets are spread over names below it, so that no RRset of the metazone becomes large. Nodes of a release without notes
 //! keep these records and ignore them.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use grapevine_dns::zone::{
-    Change, Name, Record, RecordKey, RecordType, ZoneSet, catalog_name, is_wire_at_or_below, rdata,
+    Change, Name, Record, RecordKey, RecordType, ZoneSet, metazone_name, is_wire_at_or_below, rdata,
 };
 
-use crate::catalog::{below_ext, replace_records, texts_at, zone_label};
+use crate::metazone::{below_ext, replace_records, texts_at, zone_label};
 use crate::state::ZoneState;
 
 static NOTES: LazyLock<Name> = LazyLock::new(|| below_ext("notes"));
@@ -28,7 +28,7 @@ pub struct ZoneNote {
 
 /// Whether any zone has notes.
 pub fn has_notes(zones: &ZoneSet) -> bool {
-    zones.get(&catalog_name()).is_some_and(|catalog| catalog.get(NOTES.as_wire()).is_some())
+    zones.get(&metazone_name()).is_some_and(|metazone| metazone.get(NOTES.as_wire()).is_some())
 }
 
 /// The note about a zone. If several nodes made one at the same time, there are several.
@@ -41,19 +41,19 @@ pub fn rrset_notes(zones: &ZoneSet, origin: &Name) -> Vec<ZoneNote> {
     parts(origin).flat_map(|part| texts_at(zones, &part)).filter_map(|text| ZoneNote::of_rrset(&text)).collect()
 }
 
-/// Whether a name of the catalog, given in wire form, has notes.
+/// Whether a name of the metazone, given in wire form, has notes.
 pub fn is_note(owner: &[u8]) -> bool {
     is_wire_at_or_below(owner, NOTES.as_wire())
 }
 
-/// The changes of the catalog that remove and add notes about a zone.
+/// The changes of the metazone that remove and add notes about a zone.
 pub fn change_notes(origin: &Name, remove: &[ZoneNote], add: &[ZoneNote]) -> Vec<Change> {
     replace_records(remove, add, |note| note.key(origin))
 }
 
 /// The changes that remove all notes about a zone, which is being deleted.
-pub(super) fn remove_notes(catalog: &ZoneState, origin: &Name) -> Vec<Change> {
-    std::iter::once(place(origin)).chain(parts(origin)).flat_map(|owner| catalog.remove_texts(owner)).collect()
+pub(super) fn remove_notes(metazone: &ZoneState, origin: &Name) -> Vec<Change> {
+    std::iter::once(place(origin)).chain(parts(origin)).flat_map(|owner| metazone.remove_texts(owner)).collect()
 }
 
 impl ZoneState {
@@ -65,14 +65,14 @@ impl ZoneState {
 }
 
 impl ZoneNote {
-    /// Those of the zones that these records of the catalog have notes about. The name of a note has only a hash of its zone.
+    /// Those of the zones that these records of the metazone have notes about. The name of a note has only a hash of its zone.
     pub fn zones_of<'a>(records: impl Iterator<Item = &'a Record>, mut zones: BTreeSet<Name>) -> BTreeSet<Name> {
         let places = BTreeSet::from_iter(records.flat_map(|it| [Some(it.owner.clone()), it.owner.parent()]).flatten());
         zones.retain(|zone| places.contains(&place(zone)));
         zones
     }
 
-    /// The notes about a zone among records of the catalog.
+    /// The notes about a zone among records of the metazone.
     pub fn among(records: &[Record], origin: &Name) -> Vec<ZoneNote> {
         let place = place(origin);
         let note = |record: &Record| {
@@ -123,15 +123,15 @@ mod tests {
     use grapevine_dns::zone::{Zone, ZoneContent};
 
     use super::*;
-    use crate::catalog::catalog_genesis;
+    use crate::metazone::metazone_genesis;
 
     fn name(text: &str) -> Name {
         text.parse().expect("a name")
     }
 
-    /// Published zones whose catalog has these changes.
+    /// Published zones whose metazone has these changes.
     fn zones(changes: Vec<Change>) -> ZoneSet {
-        let mut content = ZoneContent::new(catalog_name(), catalog_genesis().soa());
+        let mut content = ZoneContent::new(metazone_name(), metazone_genesis().soa());
         for change in changes {
             let Change::Add(record) = change else { panic!("{change:?}") };
             assert!(content.add(record));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use grapevine_dns::zone::{Name, RecordKey, RecordType, Zone, ZoneSet, catalog_name};
+use grapevine_dns::zone::{Name, RecordKey, RecordType, Zone, ZoneSet, metazone_name};
 
 use crate::change_kind::UNDONE;
 use crate::{Authorship, Batch, Cause, HistoryEntry, HistoryHead, IncarnationId, Replica, Write, ZoneReplica};
@@ -13,8 +13,8 @@ impl Replica {
     /// the start, after the clock is set.
     pub fn record_start(&mut self) -> Vec<Write> {
         let known = !self.heads.is_empty();
-        let listed = self.catalog().origins().map(|(origin, _)| origin);
-        let told = self.heads.keys().filter(|origin| **origin != catalog_name());
+        let listed = self.metazone().origins().map(|(origin, _)| origin);
+        let told = self.heads.keys().filter(|origin| **origin != metazone_name());
         let origins: BTreeSet<Name> = listed.chain(told).cloned().collect();
         let mut writes = self.record_missed_decisions();
         for origin in origins {
@@ -36,10 +36,10 @@ impl Replica {
         writes
     }
 
-    /// The last recorded versions of incarnations that the catalog does not list any more.
+    /// The last recorded versions of incarnations that the metazone does not list any more.
     pub(super) fn replaced_unrecorded(&self) -> BTreeMap<Name, Arc<Zone>> {
         let replaced = self.heads.iter().filter_map(|(origin, head)| {
-            let id = head.incarnation.filter(|id| !self.catalog().contains(*id))?;
+            let id = head.incarnation.filter(|id| !self.metazone().contains(*id))?;
             let snapshot = self.zones.get(&id)?.snapshot();
             (snapshot.version() == head.version.hash()).then(|| (origin.clone(), snapshot.clone()))
         });
@@ -99,7 +99,7 @@ impl Replica {
     fn record_transition(&mut self, origin: &Name, before: Option<&Zone>) -> Vec<Write> {
         let after = self.served_incarnation(origin).map(|(id, zone)| (zone.snapshot().clone(), id));
         let batch = match &after {
-            Some((_, id)) => self.catalog().get(*id).and_then(|member| self.batch_adding(&member.listing())),
+            Some((_, id)) => self.metazone().get(*id).and_then(|member| self.batch_adding(&member.listing())),
             None => self.batch_deleting(origin),
         };
         let made = batch.map(|batch| self.authorship(&batch, origin, after.is_some()));
@@ -120,19 +120,19 @@ impl Replica {
         vec![Write::History { entry: Arc::new(entry), head }]
     }
 
-    /// The edit of the catalog that added a record, if it is recent.
+    /// The edit of the metazone that added a record, if it is recent.
     fn batch_adding(&self, key: &RecordKey) -> Option<Arc<Batch>> {
-        let catalog = self.catalog_zone();
-        catalog.batch(catalog.state().stamps(key).last()?.dot).cloned()
+        let metazone = self.metazone_zone();
+        metazone.batch(metazone.state().stamps(key).last()?.dot).cloned()
     }
 
-    /// The edit of the catalog that deleted a zone, if it is recent. If the zone had outlived a concurrent deletion, its stub is
+    /// The edit of the metazone that deleted a zone, if it is recent. If the zone had outlived a concurrent deletion, its stub is
     /// from that one.
     fn batch_deleting(&self, origin: &Name) -> Option<Arc<Batch>> {
-        let of_stub = self.catalog().stub_key(origin).and_then(|key| self.batch_adding(&key));
+        let of_stub = self.metazone().stub_key(origin).and_then(|key| self.batch_adding(&key));
         let is_listing = |key: &RecordKey| key.rtype == RecordType::PTR && key.rdata.as_wire() == origin.as_wire();
         let is_later = |batch: &&Arc<Batch>| of_stub.as_ref().is_none_or(|it| it.dot != batch.dot);
-        let mut later = self.catalog_zone().newest_batches().take_while(is_later);
+        let mut later = self.metazone_zone().newest_batches().take_while(is_later);
         let last = later.find(|batch| batch.adds.iter().chain(batch.removes.iter().map(|it| &it.0)).any(is_listing));
         last.filter(|batch| !batch.adds.iter().any(is_listing)).cloned().or(of_stub.clone())
     }
@@ -176,7 +176,7 @@ impl Replica {
 
     /// All incarnations of a name that are here, listed or not.
     fn incarnations_of(&self, origin: &Name) -> Vec<IncarnationId> {
-        let listed = self.catalog().of(origin).map(|member| member.incarnation);
+        let listed = self.metazone().of(origin).map(|member| member.incarnation);
         let retired = self.retired.iter().filter(|(_, zone)| zone.state().zone() == origin).map(|(id, _)| *id);
         listed.chain(retired).collect()
     }

@@ -1,4 +1,4 @@
-//! All zones of a node: the catalog and every listed incarnation, with the zones that are served.
+//! All zones of a node: the metazone and every listed incarnation, with the zones that are served.
 //!
 //! Batches of other nodes are applied at once. If a crash loses them, they are fetched again. For this node's own edits
 //! see [`crate::stage`].
@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use grapevine_dns::zone::{Change, Name, RecordType, Zone, ZoneSet, catalog_name, is_wire_at_or_below, receivable};
+use grapevine_dns::zone::{Change, Name, RecordType, Zone, ZoneSet, metazone_name, is_wire_at_or_below, receivable};
 
-use crate::catalog_rows::CatalogRows;
+use crate::metazone_rows::MetazoneRows;
 use crate::edit::unreceivable;
 use crate::edit_error::refuse_reserved;
 use crate::history::DEFAULT_ENTRY_BYTES;
@@ -18,22 +18,22 @@ use crate::state::ZoneState;
 use crate::wanted::Wanted;
 use crate::zone_replica::{Ingested, ZoneReplica};
 use crate::{
-    Batch, Catalog, CatalogDraft, Digest, Dot, EditError, HistoryHead, Hlc, IncarnationId, StateChunks, StoredState,
-    VersionHash, VersionVector, Write, catalog_genesis,
+    Batch, Metazone, MetazoneDraft, Digest, Dot, EditError, HistoryHead, Hlc, IncarnationId, StateChunks, StoredState,
+    VersionHash, VersionVector, Write, metazone_genesis,
 };
 
 /// All zones of one node.
 #[derive(Clone, Debug)]
 pub struct Replica {
-    pub(super) rows: &'static dyn CatalogRows,
-    catalog: ZoneReplica,
-    catalog_id: IncarnationId,
-    pub(super) listed: Catalog,
-    /// The version of the catalog that `listed` is the content of.
+    pub(super) rows: &'static dyn MetazoneRows,
+    metazone: ZoneReplica,
+    metazone_id: IncarnationId,
+    pub(super) listed: Metazone,
+    /// The version of the metazone that `listed` is the content of.
     pub(super) listed_from: Arc<Zone>,
     /// Boxed, because the nodes of a tree are up to half empty.
     pub(super) zones: BTreeMap<IncarnationId, Box<ZoneReplica>>,
-    /// The incarnations that were added since the catalog changed last. It may list them already, or never.
+    /// The incarnations that were added since the metazone changed last. It may list them already, or never.
     pub(super) adopted: BTreeSet<IncarnationId>,
     /// Incarnations that are not listed any more. They are kept until their serials are safe.
     pub(super) retired: BTreeMap<IncarnationId, ZoneReplica>,
@@ -46,7 +46,7 @@ pub struct Replica {
     pub(super) held_back: BTreeSet<Name>,
     /// Names with a new incarnation whose serial must be raised first.
     pub(super) waiting: BTreeSet<Name>,
-    /// Whole zones for which the catalog also lists versions that lost.
+    /// Whole zones for which the metazone also lists versions that lost.
     pub(super) contested: BTreeSet<Name>,
     pub(super) wanted: BTreeSet<Wanted>,
     /// Stored incarnations that this node could not read, with the reasons.
@@ -56,9 +56,9 @@ pub struct Replica {
     pub(super) root: Root,
     /// Incarnations with staged edits, each with the lowest journal position of these edits.
     pub(super) staged: BTreeMap<IncarnationId, u64>,
-    /// Incarnations with staged edits that were removed from the catalog meanwhile.
+    /// Incarnations with staged edits that were removed from the metazone meanwhile.
     pub(super) overtaken: BTreeSet<IncarnationId>,
-    /// Incarnations that were deleted here while an edit of the catalog was on its way to disk. That edit may list
+    /// Incarnations that were deleted here while an edit of the metazone was on its way to disk. That edit may list
     /// them.
     pub(super) forgotten: BTreeSet<IncarnationId>,
     pub(super) hlc: Hlc,
@@ -108,8 +108,8 @@ pub struct Changed {
     pub revived: bool,
     /// Edits that this node has to repeat, by zone, because others with the same dots have replaced them.
     pub lost: Vec<(Name, Vec<Change>)>,
-    /// The same for the catalog, with the zones that they list, which the repair removes.
-    pub lost_in_catalog: Vec<CatalogDraft>,
+    /// The same for the metazone, with the zones that they list, which the repair removes.
+    pub lost_in_metazone: Vec<MetazoneDraft>,
 }
 
 impl Changed {
@@ -135,16 +135,16 @@ impl Changed {
         self.ambiguous.extend(next.ambiguous);
         self.revived |= next.revived;
         self.lost.extend(next.lost);
-        self.lost_in_catalog.extend(next.lost_in_catalog);
+        self.lost_in_metazone.extend(next.lost_in_metazone);
     }
 }
 
 impl Replica {
     /// Restores the replica from the store. Also returns messages for the operator.
-    pub fn load(saved: StoredState, rows: &'static dyn CatalogRows) -> (Replica, Vec<String>) {
-        let genesis = catalog_genesis();
-        let catalog_id = genesis.incarnation();
-        let (mut catalog, mut zones, mut alarms) = (ZoneReplica::new(genesis.clone(), true), BTreeMap::new(), vec![]);
+    pub fn load(saved: StoredState, rows: &'static dyn MetazoneRows) -> (Replica, Vec<String>) {
+        let genesis = metazone_genesis();
+        let metazone_id = genesis.incarnation();
+        let (mut metazone, mut zones, mut alarms) = (ZoneReplica::new(genesis.clone(), true), BTreeMap::new(), vec![]);
         let heads: BTreeMap<Name, HistoryHead> = saved.histories.into_iter().collect();
         let last_edits: BTreeMap<Name, _> = saved.last_edits.into_iter().collect();
         let mut unreadable = BTreeMap::new();
@@ -153,49 +153,49 @@ impl Replica {
             let restore = || {
                 let state = match &zone.checkpoint {
                     Some((_, chunks)) => ZoneState::decode(chunks.iter().map(|chunk| &**chunk)),
-                    None if incarnation == catalog_id => Ok(genesis.clone()),
+                    None if incarnation == metazone_id => Ok(genesis.clone()),
                     None => return Ok(None),
                 };
                 let state = state.map_err(|error| error.to_string())?;
-                let is_told = |head: &&HistoryHead| head.incarnation == Some(incarnation) && incarnation != catalog_id;
+                let is_told = |head: &&HistoryHead| head.incarnation == Some(incarnation) && incarnation != metazone_id;
                 let head = heads.get(state.zone()).filter(is_told);
                 let (told, last_edit) = (head.map(|head| &head.version), last_edits.get(state.zone()).copied());
-                Ok(Some(ZoneReplica::load(zone, state, incarnation == catalog_id, told, last_edit)))
+                Ok(Some(ZoneReplica::load(zone, state, incarnation == metazone_id, told, last_edit)))
             };
-            // A panic over one zone costs no other, but without the catalog there is none.
-            let restored = if incarnation == catalog_id { restore() } else { catch(restore).and_then(|result| result) };
+            // A panic over one zone costs no other, but without the metazone there is none.
+            let restored = if incarnation == metazone_id { restore() } else { catch(restore).and_then(|result| result) };
             match restored {
                 Ok(None) => {}
                 Ok(Some((replica, heard))) => {
                     alarms.extend(heard);
-                    if incarnation == catalog_id {
-                        catalog = replica;
+                    if incarnation == metazone_id {
+                        metazone = replica;
                     } else {
                         zones.insert(incarnation, Box::new(replica));
                     }
                 }
-                Err(error) if incarnation == catalog_id => {
+                Err(error) if incarnation == metazone_id => {
                     alarms.push(format!("the stored list of zones is unreadable and is fetched from peers: {error}"));
                 }
                 Err(error) => drop(unreadable.insert(incarnation, error)),
             }
         }
-        let times = zones.values().map(Box::as_ref).chain([&catalog]).map(|zone| zone.state().newest_hlc());
+        let times = zones.values().map(Box::as_ref).chain([&metazone]).map(|zone| zone.state().newest_hlc());
         let hlc = times.filter(|hlc| hlc.wall_ms() < MAX_SANE_WALL_MS).max().unwrap_or_default();
-        let (listed, listed_from) = (Catalog::read(catalog.state()), catalog.snapshot().clone());
+        let (listed, listed_from) = (Metazone::read(metazone.state()), metazone.snapshot().clone());
         alarms.extend(unreadable.iter().filter_map(|(incarnation, error)| {
             let zone = &listed.get(*incarnation)?.origin;
             Some(format!("the stored zone {zone} is unreadable and is fetched from peers: {error}"))
         }));
         // The zones served before the stop are served again, without comparing serials of other incarnations.
         let shown = |(name, head): (&Name, &HistoryHead)| {
-            Some((name.clone(), head.incarnation.filter(|incarnation| *incarnation != catalog_id)?))
+            Some((name.clone(), head.incarnation.filter(|incarnation| *incarnation != metazone_id)?))
         };
         let in_service = heads.iter().filter_map(shown).collect();
         let mut replica = Replica {
             rows,
-            catalog,
-            catalog_id,
+            metazone,
+            metazone_id,
             listed,
             listed_from,
             zones,
@@ -223,8 +223,8 @@ impl Replica {
             computes_digests: false,
         };
         replica.unrecorded = replica.replaced_unrecorded();
-        replica.leftover = replica.reread_catalog();
-        let here: Vec<_> = replica.zones.keys().copied().chain([catalog_id]).collect();
+        replica.leftover = replica.reread_metazone();
+        let here: Vec<_> = replica.zones.keys().copied().chain([metazone_id]).collect();
         for incarnation in here {
             replica.reprint(incarnation);
         }
@@ -246,29 +246,29 @@ impl Replica {
         &self.served
     }
 
-    /// The catalog's incarnation, the same in every cluster.
-    pub fn catalog_id(&self) -> IncarnationId {
-        self.catalog_id
+    /// The metazone's incarnation, the same in every cluster.
+    pub fn metazone_id(&self) -> IncarnationId {
+        self.metazone_id
     }
 
-    /// The catalog, read.
-    pub fn catalog(&self) -> &Catalog {
+    /// The metazone, read.
+    pub fn metazone(&self) -> &Metazone {
         &self.listed
     }
 
-    /// The catalog as a zone.
-    pub fn catalog_zone(&self) -> &ZoneReplica {
-        &self.catalog
+    /// The metazone as a zone.
+    pub fn metazone_zone(&self) -> &ZoneReplica {
+        &self.metazone
     }
 
-    /// Like [`Replica::serving`], and also for the catalog, which is replicated but not served.
-    pub fn serving_or_catalog(&self, origin: &Name) -> Option<&ZoneReplica> {
-        if *origin == catalog_name() { Some(&self.catalog) } else { self.serving(origin) }
+    /// Like [`Replica::serving`], and also for the metazone, which is replicated but not served.
+    pub fn serving_or_metazone(&self, origin: &Name) -> Option<&ZoneReplica> {
+        if *origin == metazone_name() { Some(&self.metazone) } else { self.serving(origin) }
     }
 
-    /// An incarnation, or the catalog.
+    /// An incarnation, or the metazone.
     pub fn get(&self, incarnation: IncarnationId) -> Option<&ZoneReplica> {
-        if incarnation == self.catalog_id { Some(&self.catalog) } else { self.listed_zone(incarnation) }
+        if incarnation == self.metazone_id { Some(&self.metazone) } else { self.listed_zone(incarnation) }
     }
 
     /// An incarnation that is not retired.
@@ -284,10 +284,10 @@ impl Replica {
 
     /// Whether this incarnation was deleted, although a node that did not know it has listed it again.
     pub fn was_deleted(&self, incarnation: IncarnationId) -> bool {
-        let catalog = self.catalog();
-        catalog
+        let metazone = self.metazone();
+        metazone
             .get(incarnation)
-            .is_some_and(|member| catalog.stub(&member.origin).is_some_and(|stub| stub.generation >= member.generation))
+            .is_some_and(|member| metazone.stub(&member.origin).is_some_and(|stub| stub.generation >= member.generation))
     }
 
     /// Adds a new incarnation, unless it is here already.
@@ -299,21 +299,21 @@ impl Replica {
     }
 
     pub(super) fn get_mut(&mut self, incarnation: IncarnationId) -> Option<&mut ZoneReplica> {
-        if incarnation == self.catalog_id {
-            Some(&mut self.catalog)
+        if incarnation == self.metazone_id {
+            Some(&mut self.metazone)
         } else {
             self.zones.get_mut(&incarnation).map(Box::as_mut)
         }
     }
 
-    /// Whether the incarnation is the catalog or listed in it.
+    /// Whether the incarnation is the metazone or listed in it.
     pub fn wants(&self, incarnation: IncarnationId) -> bool {
-        incarnation == self.catalog_id || self.listed.contains(incarnation)
+        incarnation == self.metazone_id || self.listed.contains(incarnation)
     }
 
-    /// The versions of all zones, the catalog first.
+    /// The versions of all zones, the metazone first.
     pub fn summaries(&self) -> Vec<Summary> {
-        std::iter::once(&self.catalog)
+        std::iter::once(&self.metazone)
             .chain(self.zones.values().map(Box::as_ref))
             .map(|zone| Summary {
                 incarnation: zone.state().incarnation(),
@@ -371,10 +371,10 @@ impl Replica {
         if !self.wants(incarnation) {
             return Changed::default();
         }
-        let listed = self.listed.get(incarnation).map_or_else(catalog_name, |member| member.origin.clone());
+        let listed = self.listed.get(incarnation).map_or_else(metazone_name, |member| member.origin.clone());
         if *state.zone() != listed {
             let alarm =
-                format!("a member sent zone {} where the catalog lists {listed}; it is not taken", state.zone());
+                format!("a member sent zone {} where the metazone lists {listed}; it is not taken", state.zone());
             return Changed { alarms: vec![alarm], ..Changed::default() };
         }
         self.hear_of(state.newest_hlc());
@@ -437,7 +437,7 @@ impl Replica {
         let mut remedy = "this node repeats its edits";
         match lost {
             lost if lost.is_empty() => remedy = "check this machine's memory and disk",
-            lost if origin == catalog_name() => changed.lost_in_catalog.push(self.draft_repetition(lost)),
+            lost if origin == metazone_name() => changed.lost_in_metazone.push(self.draft_repetition(lost)),
             lost => changed.lost.push((origin.clone(), lost)),
         }
         changed.publish = true;
@@ -456,7 +456,7 @@ impl Replica {
         }
     }
 
-    /// Follows up a change to one incarnation: served zones, changes of the catalog, a checkpoint.
+    /// Follows up a change to one incarnation: served zones, changes of the metazone, a checkpoint.
     pub(super) fn after_change(&mut self, incarnation: IncarnationId, changed: &mut Changed) {
         self.reprint(incarnation);
         let point = |zone: &ZoneReplica| (incarnation, (zone.state().serial(), zone.state().version().hash()));
@@ -464,9 +464,9 @@ impl Replica {
         let in_flight = self.staged.get(&incarnation).copied();
         changed.writes.extend(self.get_mut(incarnation).and_then(|zone| zone.compaction(in_flight)));
         changed.writes.append(&mut self.leftover);
-        if incarnation == self.catalog_id {
+        if incarnation == self.metazone_id {
             let before = self.listed_from.clone();
-            changed.writes.extend(self.follow_catalog());
+            changed.writes.extend(self.follow_metazone());
             let edits: Vec<_> = changed.news.iter().filter(|batch| batch.incarnation == incarnation).cloned().collect();
             changed.writes.extend(self.record_decisions(&before, &edits));
         } else if let Some(origin) = self.zones.get(&incarnation).map(|zone| zone.state().zone().clone()) {
@@ -484,13 +484,13 @@ impl Replica {
         Changed { publish: true, writes, ..Changed::default() }
     }
 
-    pub(super) fn catalog_state(&self) -> &ZoneState {
-        self.catalog.state()
+    pub(super) fn metazone_state(&self) -> &ZoneState {
+        self.metazone.state()
     }
 
-    /// The newest version of the catalog, stored or not.
-    pub fn catalog_snapshot(&self) -> &Arc<Zone> {
-        self.catalog.snapshot()
+    /// The newest version of the metazone, stored or not.
+    pub fn metazone_snapshot(&self) -> &Arc<Zone> {
+        self.metazone.snapshot()
     }
 }
 
@@ -515,7 +515,7 @@ const MAX_SANE_WALL_MS: u64 = 16_725_225_600_000;
 /// Whether a zone may begin with this content.
 pub fn check_content(content: &Zone) -> Result<(), EditError> {
     let (origin, invalid) = (content.origin(), |reason: String| Err(EditError::Invalid(reason)));
-    if *origin == catalog_name() {
+    if *origin == metazone_name() {
         return invalid(format!("{origin} is reserved for the cluster's list of zones: give the zone another name"));
     }
     if content.apex().get(RecordType::NS).is_none() && !content.is_overlay() {

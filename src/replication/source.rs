@@ -82,7 +82,7 @@ pub enum EditOrigin {
     Update,
     /// The control interface or the command line.
     Api,
-    /// The node itself, for the catalog or a new zone.
+    /// The node itself, for the metazone or a new zone.
     System,
     /// A transfer from a primary outside the cluster.
     Transfer,

@@ -56,7 +56,7 @@ pub enum DropRefused {
         /// The incarnation.
         incarnation: IncarnationId,
     },
-    /// The catalog does not list it.
+    /// The metazone does not list it.
     #[error("zone {zone} has no incarnation {incarnation}")]
     Unknown {
         /// The zone.
@@ -97,7 +97,7 @@ pub struct StagedGroup {
 /// Why an edit cannot be staged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StageError {
-    /// The zone, or the catalog, has an edit under way. Try again when it is done.
+    /// The zone, or the metazone, has an edit under way. Try again when it is done.
     #[error("an edit is under way")]
     Busy,
     /// The zone does not exist.
@@ -142,7 +142,7 @@ impl Replica {
     pub fn preview(&self, origin: &Name, request: &EditRequest<'_>) -> Result<Option<Batch>, StageError> {
         let zone = match self.serving(origin) {
             Some(zone) => zone,
-            None if origin.has_view() && self.catalog().of(origin).next().is_none() => {
+            None if origin.has_view() && self.metazone().of(origin).next().is_none() => {
                 &self.next_incarnation(&Zone::empty_overlay(origin.clone()))?.1
             }
             None => return Err(StageError::NoSuchZone),
@@ -157,14 +157,14 @@ impl Replica {
         self.serving(origin).is_some_and(|zone| self.staged.contains_key(&zone.state().incarnation()))
     }
 
-    /// Whether a change of the catalog is on its way to disk.
-    pub fn is_catalog_staged(&self) -> bool {
-        self.staged.contains_key(&self.catalog_id())
+    /// Whether a change of the metazone is on its way to disk.
+    pub fn is_metazone_staged(&self) -> bool {
+        self.staged.contains_key(&self.metazone_id())
     }
 
     /// Checks that a zone could be created with this content.
     pub fn may_create(&self, content: &Zone) -> Result<(), StageError> {
-        if self.catalog().of(content.origin()).next().is_some() {
+        if self.metazone().of(content.origin()).next().is_some() {
             return Err(StageError::ZoneExists);
         }
         check_content(content)?;
@@ -177,7 +177,7 @@ impl Replica {
         if content.is_signed() {
             return self.exact_serial(content);
         }
-        let last = self.catalog().deleted_serial(content.origin());
+        let last = self.metazone().deleted_serial(content.origin());
         Ok(last.map_or(content.soa().serial.into(), |last| above(last, content.soa().serial)))
     }
 
@@ -187,53 +187,53 @@ impl Replica {
         if incarnation == serving || self.in_service.get(origin) == Some(&incarnation) {
             return Err(StageError::NotDropped(DropRefused::Served { zone: origin.clone(), incarnation }));
         }
-        let member = self.catalog().get(incarnation).filter(|member| member.origin == *origin).cloned();
+        let member = self.metazone().get(incarnation).filter(|member| member.origin == *origin).cloned();
         let Some(member) = member else {
             return Err(StageError::NotDropped(DropRefused::Unknown { zone: origin.clone(), incarnation }));
         };
         let serial = self.get(incarnation).map_or(0, |zone| zone.state().serial());
-        let mut changes = self.catalog().drop_listed(&member, serial);
+        let mut changes = self.metazone().drop_listed(&member, serial);
         // The stub must not count as a deletion of the incarnation that stays.
         changes.extend(self.end_yielding(origin));
         let note = format!("incarnation {incarnation} of zone {origin} dropped");
-        self.stage_catalog(&changes, by.noting(note))
+        self.stage_metazone(&changes, by.noting(note))
     }
 
     /// Stages a note with the last serial of a deleted zone.
     pub fn stage_remember(&mut self, origin: &Name, serial: u64, by: Author) -> Result<Staged, StageError> {
-        if self.catalog().of(origin).next().is_some() {
+        if self.metazone().of(origin).next().is_some() {
             return Err(StageError::ZoneExists);
         }
-        let changes = self.catalog().delist(origin, Stub { generation: 1, serial });
-        self.stage_catalog(&changes, by.noting(format!("serial of deleted zone {origin}")))
+        let changes = self.metazone().delist(origin, Stub { generation: 1, serial });
+        self.stage_metazone(&changes, by.noting(format!("serial of deleted zone {origin}")))
     }
 
-    /// Stages one edit of the catalog.
-    pub(super) fn stage_catalog(&mut self, changes: &[Change], by: Author) -> Result<Staged, StageError> {
-        self.stage_catalog_with(changes, None, by)
+    /// Stages one edit of the metazone.
+    pub(super) fn stage_metazone(&mut self, changes: &[Change], by: Author) -> Result<Staged, StageError> {
+        self.stage_metazone_with(changes, None, by)
     }
 
     /// The same with a lowest serial.
-    pub(super) fn stage_catalog_with(
+    pub(super) fn stage_metazone_with(
         &mut self,
         changes: &[Change],
         serial: Option<u32>,
         by: Author,
     ) -> Result<Staged, StageError> {
         let request = EditRequest { changes, mode: EditMode::Unordered, serial, source: &by.source };
-        let mut group = self.stage(self.catalog_id(), &[request], by.actor, by.wall_ms)?;
+        let mut group = self.stage(self.metazone_id(), &[request], by.actor, by.wall_ms)?;
         group.outcomes.pop().expect("one outcome for one edit")?;
         Ok(group.staged.unwrap_or_default())
     }
 
-    /// Stages a new incarnation with its checkpoint, and the edit of the catalog that lists it.
+    /// Stages a new incarnation with its checkpoint, and the edit of the metazone that lists it.
     pub(super) fn stage_incarnation(
         &mut self,
         state: ZoneState,
         listing: &[Change],
         by: Author,
     ) -> Result<Staged, StageError> {
-        let mut staged = self.stage_catalog(listing, by)?;
+        let mut staged = self.stage_metazone(listing, by)?;
         let mut zone = ZoneReplica::new(state, false);
         staged.writes.push(zone.checkpoint(None));
         staged.created.push(zone);
@@ -317,8 +317,8 @@ impl Replica {
             staged.created.into_iter().for_each(|zone| self.adopt_listed(zone, &mut changed));
             return changed;
         };
-        let is_catalog = incarnation == self.catalog_id();
-        let forgotten = if is_catalog { std::mem::take(&mut self.forgotten) } else { BTreeSet::new() };
+        let is_metazone = incarnation == self.metazone_id();
+        let forgotten = if is_metazone { std::mem::take(&mut self.forgotten) } else { BTreeSet::new() };
         for mut zone in staged.created {
             if forgotten.contains(&zone.state().incarnation()) {
                 // Another node created and deleted the same incarnation while this one was on its way to disk.
@@ -351,7 +351,7 @@ impl Replica {
         let Some(incarnation) = staged.batches.first().map(|(_, batch)| batch.incarnation) else { return };
         self.staged.remove(&incarnation);
         self.overtaken.remove(&incarnation);
-        if incarnation == self.catalog_id() {
+        if incarnation == self.metazone_id() {
             self.forgotten.clear();
         }
     }

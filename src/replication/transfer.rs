@@ -296,7 +296,7 @@ mod tests {
         let made =
             giver.stage_create(&[Zone::from_content(&content)], &Default::default(), &source, ActorId([1; 16]), 1);
         giver.commit(made.expect("it is new"));
-        taker.merge(giver.get(giver.catalog_id()).expect("the catalog").state().chunks());
+        taker.merge(giver.get(giver.metazone_id()).expect("the metazone").state().chunks());
         let state = giver.serving(&content.origin).expect("the zone").state();
         // Another version could divide it in this way: the names after the header.
         let Chunk { header, nodes } = unpack(&state.encode()[0]).expect("a chunk");

@@ -19,7 +19,7 @@ pub enum Wanted {
         /// The last serial here.
         serial: u64,
     },
-    /// Remove versions of a whole zone from the catalog that lost to the one served.
+    /// Remove versions of a whole zone from the metazone that lost to the one served.
     DropOutdated {
         /// The zone.
         zone: Name,

@@ -2,9 +2,9 @@
 //!
 //! Such zones are signed, or follow a primary outside the cluster. A signature fits exactly one content and one serial, so
 //! neither may change here, and a secondary has exactly the serials of its primary. A new
-//! version is another incarnation of the same generation, and its first state never changes. One edit of the catalog
+//! version is another incarnation of the same generation, and its first state never changes. One edit of the metazone
 //! lists it and removes the version before. If several nodes receive new versions at once, the one with the highest
-//! serial wins everywhere, and the others are removed from the catalog.
+//! serial wins everywhere, and the others are removed from the metazone.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -15,7 +15,7 @@ use crate::replica::check_content;
 use crate::serial_falls::with_fall_counted;
 use crate::state::ZoneState;
 use crate::{
-    Author, Catalog, CatalogDraft, Changed, EditError, IncarnationId, ListedZone, Replica, StageError, Staged, Wanted,
+    Author, Metazone, MetazoneDraft, Changed, EditError, IncarnationId, ListedZone, Replica, StageError, Staged, Wanted,
     Write, ZoneReplica,
 };
 
@@ -59,7 +59,7 @@ impl Replica {
     /// The incarnation that is served under a name, or will be as soon as possible. Until a listed one has arrived,
     /// that is the previous one.
     pub fn current(&self, origin: &Name) -> Option<&ZoneReplica> {
-        self.catalog().of(origin).next()?;
+        self.metazone().of(origin).next()?;
         let before = || self.retired.get(self.in_service.get(origin)?);
         self.serving(origin).or_else(before)
     }
@@ -71,37 +71,37 @@ impl Replica {
 
     /// Whether this is a version of a whole zone.
     pub fn is_whole_version(&self, zone: &ZoneReplica) -> bool {
-        zone.snapshot().is_signed() || self.catalog().is_mirrored(zone.state().incarnation())
+        zone.snapshot().is_signed() || self.metazone().is_mirrored(zone.state().incarnation())
     }
 
     /// Drafts that a whole zone gets no versions from elsewhere any more. If it is not signed, it is edited by records from then on.
     ///
     /// The incarnation is listed with the next generation, so a concurrent version neither removes nor outranks it.
-    pub fn draft_adoption(&self, draft: &mut CatalogDraft, origin: &Name) {
-        let (catalog, mut changes) = (self.catalog(), Vec::new());
-        let served = self.serving(origin).and_then(|zone| catalog.get(zone.state().incarnation()));
+    pub fn draft_adoption(&self, draft: &mut MetazoneDraft, origin: &Name) {
+        let (metazone, mut changes) = (self.metazone(), Vec::new());
+        let served = self.serving(origin).and_then(|zone| metazone.get(zone.state().incarnation()));
         // A concurrent primary zone can be served in place of the transferred one.
-        let has_transfer = served.is_some() && catalog.of(origin).any(|it| catalog.is_mirrored(it.incarnation));
-        if let Some(member) = served.or(catalog.of(origin).next()).filter(|_| has_transfer || self.is_whole(origin)) {
+        let has_transfer = served.is_some() && metazone.of(origin).any(|it| metazone.is_mirrored(it.incarnation));
+        if let Some(member) = served.or(metazone.of(origin).next()).filter(|_| has_transfer || self.is_whole(origin)) {
             let adopted = ListedZone { generation: self.next_generation(origin) + 1, ..member.clone() };
-            changes.extend(Catalog::list(&adopted).into_iter().chain(catalog.remove(member)));
-            changes.extend(catalog.is_deployed(member.incarnation).then(|| Catalog::list_as_deployed(&adopted)));
+            changes.extend(Metazone::list(&adopted).into_iter().chain(metazone.remove(member)));
+            changes.extend(metazone.is_deployed(member.incarnation).then(|| Metazone::list_as_deployed(&adopted)));
         }
         draft.extend(changes);
     }
 
-    /// The removal of the transferred versions of a zone, if the catalog also lists an adopted or new zone with its name.
-    pub fn draft_removal_of_transfers(&self, origin: &Name) -> Option<CatalogDraft> {
-        let catalog = self.catalog();
+    /// The removal of the transferred versions of a zone, if the metazone also lists an adopted or new zone with its name.
+    pub fn draft_removal_of_transfers(&self, origin: &Name) -> Option<MetazoneDraft> {
+        let metazone = self.metazone();
         let (transfers, others): (Vec<_>, Vec<_>) =
-            catalog.of(origin).partition(|it| catalog.is_mirrored(it.incarnation));
-        let mut draft = CatalogDraft::of_entries(transfers.iter().flat_map(|listed| catalog.remove(listed)).collect());
+            metazone.of(origin).partition(|it| metazone.is_mirrored(it.incarnation));
+        let mut draft = MetazoneDraft::of_entries(transfers.iter().flat_map(|listed| metazone.remove(listed)).collect());
         draft.note(format!("transferred versions of zone {origin} dropped"));
         (!transfers.is_empty() && !others.is_empty()).then_some(draft)
     }
 
     /// Stages a version of a whole zone, with exactly the serial of its SOA. It replaces the served version, or creates
-    /// the zone. `changes` are made in the same edit of the catalog.
+    /// the zone. `changes` are made in the same edit of the metazone.
     pub fn stage_replace(
         &mut self,
         content: &Zone,
@@ -109,7 +109,7 @@ impl Replica {
         mut changes: Vec<Change>,
         by: Author,
     ) -> Result<Replacement, StageError> {
-        if self.is_catalog_staged() {
+        if self.is_metazone_staged() {
             return Err(StageError::Busy);
         }
         let origin = content.origin();
@@ -120,9 +120,9 @@ impl Replica {
         let before = self.current(origin).map(|zone| served_serial(zone.state().serial()));
         let outdated = self.outdated_by(origin, incarnation);
         let listed = ListedZone { origin: origin.clone(), generation: self.next_generation(origin), incarnation };
-        changes.extend(Catalog::list(&listed));
-        changes.extend(from.is_primary().then(|| Catalog::list_as_mirrored(&listed)));
-        changes.extend(outdated.iter().flat_map(|member| self.catalog().remove(member)));
+        changes.extend(Metazone::list(&listed));
+        changes.extend(from.is_primary().then(|| Metazone::list_as_mirrored(&listed)));
+        changes.extend(outdated.iter().flat_map(|member| self.metazone().remove(member)));
         let given = content.soa().serial;
         let note = match before {
             Some(before) => format!("version {given} replaced {before}"),
@@ -145,8 +145,8 @@ impl Replica {
             return Err(if self.is_whole(origin) { StageError::Whole } else { EditError::Invalid(reason).into() });
         }
         // A zone that is edited here does not become a mirror by itself.
-        let rank = |it: &&ListedZone| (it.generation, self.catalog().is_mirrored(it.incarnation));
-        let is_adopted = self.catalog().of(origin).max_by_key(rank).is_some_and(|it| !rank(&it).1);
+        let rank = |it: &&ListedZone| (it.generation, self.metazone().is_mirrored(it.incarnation));
+        let is_adopted = self.metazone().of(origin).max_by_key(rank).is_some_and(|it| !rank(&it).1);
         if from.is_primary() && (is_adopted || self.current(origin).is_some_and(|zone| !self.is_whole_version(zone))) {
             return Err(StageError::ZoneExists);
         }
@@ -176,11 +176,11 @@ impl Replica {
     pub fn stage_drop_outdated(&mut self, origin: &Name, by: Author) -> Result<Option<Staged>, StageError> {
         let outdated = self.outdated(origin);
         let dropped = BTreeSet::from_iter(outdated.iter().chain(self.yielding(origin)).chain(self.superseded(origin)));
-        let changes = Vec::from_iter(dropped.into_iter().flat_map(|listed| self.catalog().remove_listing(listed)));
+        let changes = Vec::from_iter(dropped.into_iter().flat_map(|listed| self.metazone().remove_listing(listed)));
         if changes.is_empty() {
             return Ok(None);
         }
-        self.stage_catalog(&changes, by.noting(format!("older versions of zone {origin} dropped"))).map(Some)
+        self.stage_metazone(&changes, by.noting(format!("older versions of zone {origin} dropped"))).map(Some)
     }
 
     /// Whether a version that lost has the same serial as the one served.
@@ -206,22 +206,22 @@ impl Replica {
         let given = content.soa().serial;
         let Some(last) = self.last_serial(content.origin()) else { return given.into() };
         let serial = last + u64::from(given.wrapping_sub(served_serial(last)));
-        with_fall_counted(serial, last, || self.catalog().has_had_overlay(content.origin()))
+        with_fall_counted(serial, last, || self.metazone().has_had_overlay(content.origin()))
     }
 
     /// The highest known serial of a name.
     pub(super) fn last_serial(&self, origin: &Name) -> Option<u64> {
         let current = self.current(origin).map(|zone| zone.state().serial());
         let served = self.served.get(origin).map(|zone| zone.serial());
-        current.max(served).max(self.catalog().deleted_serial(origin))
+        current.max(served).max(self.metazone().deleted_serial(origin))
     }
 
     pub(super) fn next_generation(&self, origin: &Name) -> u64 {
-        let listed = self.catalog().of(origin).map(|member| member.generation).max();
-        listed.unwrap_or_else(|| self.catalog().stub(origin).map_or(1, |stub| stub.generation + 1))
+        let listed = self.metazone().of(origin).map(|member| member.generation).max();
+        listed.unwrap_or_else(|| self.metazone().stub(origin).map_or(1, |stub| stub.generation + 1))
     }
 
-    /// The versions that a new one replaces in the catalog: the served one and others that are here. A listed version
+    /// The versions that a new one replaces in the metazone: the served one and others that are here. A listed version
     /// that has not arrived may be newer, so it stays.
     fn outdated_by(&self, origin: &Name, new: IncarnationId) -> Vec<ListedZone> {
         let serving = self.serving(origin).map(|zone| zone.state().incarnation());
@@ -231,7 +231,7 @@ impl Replica {
 
     /// The listed versions of a whole zone that lost.
     fn outdated(&self, origin: &Name) -> Vec<ListedZone> {
-        let several = self.catalog().of(origin).nth(1).is_some();
+        let several = self.metazone().of(origin).nth(1).is_some();
         let Some(best) = self.serving(origin).filter(|best| several && self.is_whole_version(best)) else {
             return Vec::new();
         };
@@ -240,20 +240,20 @@ impl Replica {
     }
 
     fn superseded(&self, origin: &Name) -> impl Iterator<Item = &ListedZone> {
-        let served = self.serving(origin).and_then(|zone| self.catalog().get(zone.state().incarnation()));
-        served.into_iter().flat_map(|member| self.catalog().superseded_by(member))
+        let served = self.serving(origin).and_then(|zone| self.metazone().get(zone.state().incarnation()));
+        served.into_iter().flat_map(|member| self.metazone().superseded_by(member))
     }
 
     pub(super) fn listed_where(&self, origin: &Name, so: impl Fn(&ZoneReplica) -> bool) -> Vec<ListedZone> {
         let is_meant = |member: &&ListedZone| self.listed_zone(member.incarnation).is_some_and(&so);
-        self.catalog().of(origin).filter(is_meant).cloned().collect()
+        self.metazone().of(origin).filter(is_meant).cloned().collect()
     }
 
-    /// Requests an edit if the catalog lists versions that lost, or if a merge has brought records or the zone back.
+    /// Requests an edit if the metazone lists versions that lost, or if a merge has brought records or the zone back.
     pub(super) fn note_contested(&mut self, origin: &Name) {
         let zone = || origin.clone();
         let may_be_unused =
-            |id| self.was_deleted(id) || self.catalog().is_mirrored(id) && self.catalog().stub(origin).is_some();
+            |id| self.was_deleted(id) || self.metazone().is_mirrored(id) && self.metazone().stub(origin).is_some();
         if self.serving(origin).is_some_and(|served| may_be_unused(served.state().incarnation())) {
             self.wanted.insert(Wanted::DeleteIfUnused { zone: zone() });
         }
@@ -275,10 +275,10 @@ impl Replica {
     /// Whether a whole zone had replaced this incarnation here. This node may have edited it before, and has forgotten
     /// the numbers of its edits.
     pub(super) fn was_replaced(&self, state: &ZoneState) -> bool {
-        !state.served().is_signed() && !self.catalog().is_mirrored(state.incarnation()) && self.is_whole(state.zone())
+        !state.served().is_signed() && !self.metazone().is_mirrored(state.incarnation()) && self.is_whole(state.zone())
     }
 
-    /// Adds a version that was stored without an edit of the catalog, because another node had listed it before.
+    /// Adds a version that was stored without an edit of the metazone, because another node had listed it before.
     pub(super) fn adopt_listed(&mut self, zone: ZoneReplica, changed: &mut Changed) {
         let incarnation = zone.state().incarnation();
         if self.wants(incarnation) {

@@ -1,17 +1,17 @@
 //! Zones that a node imported from its files before it knew its cluster. As long as nobody edits one, it yields to that cluster.
 //!
-//! The batch that lists such zones also adds a note to the catalog. The zones of a cluster that was started because no other could be
+//! The batch that lists such zones also adds a note to the metazone. The zones of a cluster that was started because no other could be
 //! found are *tentative* until a user edits anything. Such a zone yields to a deletion, and to another incarnation unless that is
 //! tentative and younger. A zone that was *copied* from a file with a marker has a note with the file's serial, and yields to a newer
-//! deletion. All nodes stop serving a zone that yields, and one removes it from the catalog.
+//! deletion. All nodes stop serving a zone that yields, and one removes it from the metazone.
 //!
 //! A copy also loses to an incarnation that is newer than its file, whether it was edited or not. It stays listed as a conflict,
 //! because a marker does not show whether a user has changed the file.
 
 use grapevine_dns::zone::{Change, Name, Record, RecordKey, RecordType, Zone, rdata};
 
-use crate::catalog::{TTL, below_ext, change_catalog_notes, zone_label};
-use crate::{Catalog, EditOrigin, ListedZone, NoteKind, Replica, Stamp, ZoneReplica};
+use crate::metazone::{TTL, below_ext, change_metazone_notes, zone_label};
+use crate::{Metazone, EditOrigin, ListedZone, NoteKind, Replica, Stamp, ZoneReplica};
 
 /// The note that a zone is copied from a file with a marker.
 pub fn copy_note(content: &Zone) -> Change {
@@ -26,8 +26,8 @@ fn copy_note_owner(origin: &Name) -> Name {
 impl Replica {
     /// Whether an incarnation yields.
     pub(super) fn yields(&self, member: &ListedZone) -> bool {
-        let stub = self.catalog().stub(&member.origin);
-        let mut others = self.catalog().of(&member.origin).filter(|other| other.incarnation != member.incarnation);
+        let stub = self.metazone().stub(&member.origin);
+        let mut others = self.metazone().of(&member.origin).filter(|other| other.incarnation != member.incarnation);
         let is_unedited = |zone: &&ZoneReplica| zone.state().version().total() == 1;
         if !self.listed_zone(member.incarnation).as_ref().is_some_and(is_unedited) {
             return false;
@@ -44,10 +44,10 @@ impl Replica {
     /// Whether an incarnation was copied from a file that is older than another incarnation. Of two copies, the one that was
     /// listed first is the original.
     pub fn is_outdated_copy(&self, zone: &ZoneReplica) -> bool {
-        let Some(copy) = self.catalog().get(zone.state().incarnation()) else { return false };
+        let Some(copy) = self.metazone().get(zone.state().incarnation()) else { return false };
         let Some(serial) = self.copied_at(copy) else { return false };
         let is_original = |it: &&ListedZone| self.copied_at(it).is_none() || self.since(it) < self.since(copy);
-        let originals = self.catalog().of(&copy.origin).filter(is_original);
+        let originals = self.metazone().of(&copy.origin).filter(is_original);
         originals.filter_map(|it| self.listed_zone(it.incarnation)).any(|it| it.state().serial() >= serial)
     }
 
@@ -58,46 +58,46 @@ impl Replica {
 
     /// When an incarnation was first listed.
     fn since(&self, member: &ListedZone) -> Option<Stamp> {
-        self.catalog_state().stamps(&member.listing()).iter().min().copied()
+        self.metazone_state().stamps(&member.listing()).iter().min().copied()
     }
 
     /// The incarnations of a name that yield.
     pub(super) fn yielding(&self, origin: &Name) -> impl Iterator<Item = &ListedZone> {
-        self.catalog().of(origin).filter(|member| self.yields(member))
+        self.metazone().of(origin).filter(|member| self.yields(member))
     }
 
-    /// Whether the incarnation that was last removed from the catalog has yielded to another. A replacement adds a listing with
+    /// Whether the incarnation that was last removed from the metazone has yielded to another. A replacement adds a listing with
     /// the same batch, and a user's removal is not the system's.
     pub fn has_yielded(&self, origin: &Name) -> bool {
         let is_listing =
-            |key: &RecordKey| Catalog::member(&key.owner, key.rtype, &key.rdata).is_some_and(|it| it.origin == *origin);
-        let mut batches = self.catalog_zone().newest_batches();
+            |key: &RecordKey| Metazone::member(&key.owner, key.rtype, &key.rdata).is_some_and(|it| it.origin == *origin);
+        let mut batches = self.metazone_zone().newest_batches();
         let removal = batches.find(|batch| batch.removes.iter().any(|(key, _)| is_listing(key)));
         removal.is_some_and(|batch| batch.adds.is_empty() && batch.source.origin == EditOrigin::System)
-            && self.catalog().of(origin).next().is_some()
+            && self.metazone().of(origin).next().is_some()
     }
 
     /// A note at this name, if every batch that lists an incarnation has added one. Several nodes can import the same file.
     fn note_of(&self, member: &ListedZone, owner: &Name) -> Option<String> {
-        let notes = self.catalog_state().rrset(owner, RecordType::TXT)?.records;
-        let listed = self.catalog_state().stamps(&member.listing());
+        let notes = self.metazone_state().rrset(owner, RecordType::TXT)?.records;
+        let listed = self.metazone_state().stamps(&member.listing());
         let added = listed.iter().map(|stamp| notes.iter().find(|note| note.stamps.contains(stamp)));
         rdata::joined_strings(added.collect::<Option<Vec<_>>>()?.first()?.rdata.as_wire())
     }
 
     /// The changes after which no known incarnation of a zone yields.
     pub(super) fn end_yielding(&self, origin: &Name) -> impl Iterator<Item = Change> {
-        let tentative = change_catalog_notes(NoteKind::Tentative, &self.notes(NoteKind::Tentative), &[]);
+        let tentative = change_metazone_notes(NoteKind::Tentative, &self.notes(NoteKind::Tentative), &[]);
         tentative.into_iter().chain(self.remove_copy_notes(origin))
     }
 
     pub(super) fn remove_copy_notes(&self, origin: &Name) -> impl Iterator<Item = Change> {
-        self.catalog_state().remove_texts(copy_note_owner(origin))
+        self.metazone_state().remove_texts(copy_note_owner(origin))
     }
 
     /// The notes of one kind.
     pub fn notes(&self, kind: NoteKind) -> Vec<String> {
-        let notes = self.catalog_state().rdatas(&kind.owner(), RecordType::TXT);
+        let notes = self.metazone_state().rdatas(&kind.owner(), RecordType::TXT);
         notes.iter().filter_map(|note| rdata::joined_strings(note.as_wire())).collect()
     }
 }

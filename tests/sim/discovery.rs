@@ -65,7 +65,7 @@ fn a_cluster_without_edits_yields_to_one_that_it_meets() {
         fleet.pass(5 * SECOND);
         assert_eq!([serving(&fleet), fleet.serving(&name)], [if is_deleted { 0 } else { 4 }; 2]);
         let listed =
-            |at: usize| fleet.world.machines[at].node.as_ref().map(|it| it.replica().catalog().members().count());
+            |at: usize| fleet.world.machines[at].node.as_ref().map(|it| it.replica().metazone().members().count());
         assert!(fleet.running().all(|at| listed(at) == Some(usize::from(!is_deleted))), "no conflict is left");
     }
 }

@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use grapevine_dns::zone::{Rdata, catalog_name};
+use grapevine_dns::zone::{Rdata, metazone_name};
 use grapevine_membership::report::{DiskFault, WriteFailure};
 use grapevine_node::node::PersistId;
 use grapevine_replication::{Batch, HistoryPage, HistoryQuery, Replica, StoredState, Summary, Write};
@@ -158,7 +158,7 @@ impl Disk {
     }
 }
 
-/// The changes of a catalog batch: added and removed zones, and the stubs.
+/// The changes of a metazone batch: added and removed zones, and the stubs.
 fn listing(batch: &Batch) -> String {
     let text = |rdata: &Rdata| -> String {
         rdata.as_wire().iter().map(|byte| if byte.is_ascii_graphic() { char::from(*byte) } else { ' ' }).collect()
@@ -172,7 +172,7 @@ fn listing(batch: &Batch) -> String {
 pub fn describe(writes: &[Write]) -> String {
     let one = |write: &Write| match write {
         Write::Journal { position, batch } => {
-            let what = if batch.zone == catalog_name() { listing(batch) } else { String::new() };
+            let what = if batch.zone == metazone_name() { listing(batch) } else { String::new() };
             format!("{:?}@{position} {:?}:{}{what}", batch.incarnation, batch.dot.actor, batch.dot.seq)
         }
         Write::Checkpoint { incarnation, position, keep_from, state, .. } => {

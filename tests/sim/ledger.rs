@@ -7,9 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use grapevine_dns::zone::{Name, RecordKey, RecordType, catalog_name};
+use grapevine_dns::zone::{Name, RecordKey, RecordType, metazone_name};
 use grapevine_replication::{
-    Batch, Dot, IncarnationId, Summary, VersionVector, Write, ZoneReplica, ZoneState, catalog_genesis,
+    Batch, Dot, IncarnationId, Summary, VersionVector, Write, ZoneReplica, ZoneState, metazone_genesis,
 };
 
 /// The state of a batch.
@@ -81,7 +81,7 @@ impl Default for Ledger {
             genesis: BTreeMap::new(),
             ended: BTreeSet::new(),
         };
-        ledger.begin(catalog_genesis());
+        ledger.begin(metazone_genesis());
         ledger
     }
 }
@@ -339,9 +339,9 @@ fn is_in(batch: &Batch, held: &[Summary]) -> bool {
     held.iter().any(|held| held.incarnation == batch.incarnation && held.version.contains(batch.dot))
 }
 
-/// The incarnation in a record of the catalog: `g<generation>-<incarnation>.zones.<catalog> PTR <origin>`.
+/// The incarnation in a record of the metazone: `g<generation>-<incarnation>.zones.<metazone> PTR <origin>`.
 fn listed_incarnation(key: &RecordKey) -> Option<IncarnationId> {
-    if key.rtype != RecordType::PTR || !key.owner.is_at_or_below(&catalog_name()) {
+    if key.rtype != RecordType::PTR || !key.owner.is_at_or_below(&metazone_name()) {
         return None;
     }
     let label = std::str::from_utf8(key.owner.labels().next()?).ok()?;

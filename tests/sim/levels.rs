@@ -7,7 +7,7 @@ use std::time::Duration;
 use grapevine_configuration::registry::TABLES;
 use grapevine_configuration::system_tables::{ClusterLevel, LEVEL, LOWEST_LEVEL};
 use grapevine_configuration::tables::Tables;
-use grapevine_dns::zone::{Change, catalog_name};
+use grapevine_dns::zone::{Change, metazone_name};
 use grapevine_node::node::{Command, NodeStatus};
 use rand::RngExt;
 use rand::seq::SliceRandom;
@@ -80,10 +80,10 @@ impl Run {
         machine.node.as_ref().expect("it runs").node_status(machine.clock(self.world.now))
     }
 
-    /// The level in the catalog of a running node.
+    /// The level in the metazone of a running node.
     fn level(&self, index: usize) -> u8 {
         let mut tables = Tables::new(&TABLES, Default::default());
-        tables.advance(self.world.machines[index].served.get(&catalog_name()));
+        tables.advance(self.world.machines[index].served.get(&metazone_name()));
         ClusterLevel::of(&tables).unwrap_or(LOWEST_LEVEL)
     }
 

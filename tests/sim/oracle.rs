@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use grapevine_dns::zone::{Change, Name, RecordType, Zone, ZoneSet, catalog_name};
+use grapevine_dns::zone::{Change, Name, RecordType, Zone, ZoneSet, metazone_name};
 use grapevine_node::node::{Applied, Ticket};
 use grapevine_replication::{
     Dot, HistoryPage, HistoryQuery, IncarnationId, Replica, Summary, VersionHash, VersionVector, Write, ZoneReplica,
@@ -97,8 +97,8 @@ impl Oracle {
         self.requested.remove(&ticket);
         let batch = self.ledger.settle(ticket.0, result.is_some());
         match (result, batch) {
-            // A client that creates or deletes a zone gets the serial of that zone and not of the catalog.
-            (Some(applied), Some(batch)) if applied.changed && batch.zone != catalog_name() => {
+            // A client that creates or deletes a zone gets the serial of that zone and not of the metazone.
+            (Some(applied), Some(batch)) if applied.changed && batch.zone != metazone_name() => {
                 if batch.floor.is_some_and(|floor| applied.serial < floor) {
                     self.violations.push(format!("{ticket:?} asked for a serial and got {}", applied.serial));
                 }
@@ -237,7 +237,7 @@ impl Oracle {
             let Some(zone) = replica.get(*incarnation) else { continue };
             let (origin, serial) = (zone.state().zone(), zone.state().serial());
             // A client was told the serial of the served incarnation. If a name has several, nothing can be checked.
-            let only = replica.catalog().of(origin).count() == 1 && replica.catalog().stub(origin).is_none();
+            let only = replica.metazone().of(origin).count() == 1 && replica.metazone().stub(origin).is_none();
             if serial < *told && only {
                 self.violations.push(format!("{origin} is at serial {serial}; a client was told {told}"));
             }
@@ -250,7 +250,7 @@ impl Oracle {
     pub fn check_untold(&mut self, replica: &Replica) {
         for seen in self.secondary.unrecorded() {
             let [(first, _), (second, _)] = &seen.contents;
-            let is_conflict = first != second && replica.catalog().of(&seen.origin).count() > 1;
+            let is_conflict = first != second && replica.metazone().of(&seen.origin).count() > 1;
             let is_gone = |(incarnation, version): &(IncarnationId, VersionVector)| {
                 let held = replica.get(*incarnation).map(|zone| zone.state().version());
                 self.ledger.has_ended(*incarnation) || held.is_none_or(|held| !held.includes(version))
@@ -282,8 +282,8 @@ impl Oracle {
 
 /// The incarnation in a snapshot, if the replica still has that version.
 pub fn replica_of<'a>(replica: &'a Replica, zone: &Zone) -> Option<&'a ZoneReplica> {
-    let catalog = replica.get(replica.catalog_id()).filter(|catalog| catalog.state().zone() == zone.origin());
-    catalog.or_else(|| replica.serving(zone.origin())).filter(|held| held.state().version().hash() == zone.version())
+    let metazone = replica.get(replica.metazone_id()).filter(|metazone| metazone.state().zone() == zone.origin());
+    metazone.or_else(|| replica.serving(zone.origin())).filter(|held| held.state().version().hash() == zone.version())
 }
 
 fn illegal(zone: &Zone) -> Option<String> {

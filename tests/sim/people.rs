@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use grapevine_dns::zone::{Name, RecordKey, RecordType, Zone, ZoneContent, catalog_name};
+use grapevine_dns::zone::{Name, RecordKey, RecordType, Zone, ZoneContent, metazone_name};
 use grapevine_membership::report::Decision;
 use grapevine_node::working_copy::{Arrival, Text};
 use grapevine_replication::{Batch, EditOrigin, VersionHash, Write};
@@ -114,7 +114,7 @@ impl Saves {
 
     /// The errors in a batch that a saved file made: a save must not remove records that its author had not seen.
     pub fn wrong(&self, batch: &Batch) -> Vec<String> {
-        if batch.source.origin != EditOrigin::File || batch.zone == catalog_name() {
+        if batch.source.origin != EditOrigin::File || batch.zone == metazone_name() {
             return Vec::new();
         }
         // A declared record excludes a CNAME at its owner. It may exist already, shadowed by the CNAME.

@@ -1,6 +1,6 @@
 //! The readiness table as an oracle for every run, and a run for each of its rows.
 
-use grapevine_dns::zone::catalog_name;
+use grapevine_dns::zone::metazone_name;
 use grapevine_membership::readiness::ReadinessState::{Joining, Lagging, Locked, Ready, Rejected, Stale, Starting};
 use grapevine_node::node::NodeStatus;
 
@@ -8,7 +8,7 @@ use crate::machine::Machine;
 
 /// What contradicts the table, by the facts that the simulator knows about a machine.
 pub fn violation(machine: &Machine, status: &NodeStatus) -> Option<String> {
-    let (state, has_zones) = (status.readiness.state, machine.served.get(&catalog_name()).is_some());
+    let (state, has_zones) = (status.readiness.state, machine.served.get(&metazone_name()).is_some());
     let has_member = status.members.iter().any(|member| !member.this_node && member.state.is_active());
     let wrong = match state {
         Joining if has_zones => "it has its cluster's zones",

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use grapevine_answering::answer::{Context, Outcome, Server, Transport, answer};
 use grapevine_configuration::cluster_state::ClusterSnapshot;
-use grapevine_dns::zone::{Name, RecordType, Zone, ZoneSet, catalog_name};
+use grapevine_dns::zone::{Name, RecordType, Zone, ZoneSet, metazone_name};
 use grapevine_membership::readiness::ReadinessState;
 use grapevine_membership::swim::MemberState;
 use grapevine_node::node::MemberStatus;
@@ -148,7 +148,7 @@ impl Run {
                 oracle.check_against_book(members[0], zone);
             }
         }
-        for member in replica.catalog().members() {
+        for member in replica.metazone().members() {
             if replica.get(member.incarnation).is_none() && !oracle.may_be_held_by_nobody(member.incarnation) {
                 oracle.violations.push(format!("zone {} is listed and nobody holds it", member.origin));
             }
@@ -159,9 +159,9 @@ impl Run {
         oracle.check_untold(replica);
         let machines: Vec<&Machine> = members.iter().map(|index| &self.world.machines[*index]).collect();
         oracle.violations.extend(different_answers(&machines));
-        let deployed: Vec<Name> = replica.catalog().origins().map(|(origin, _)| origin.clone()).collect();
+        let deployed: Vec<Name> = replica.metazone().origins().map(|(origin, _)| origin.clone()).collect();
         for origin in deployed.iter().filter(|origin| origin.to_string().starts_with("deployed")) {
-            if replica.catalog().of(origin).count() > 1 && !oracle.saves.zones.contains(origin) {
+            if replica.metazone().of(origin).count() > 1 && !oracle.saves.zones.contains(origin) {
                 oracle.violations.push(format!("the same new file on all nodes made several incarnations of {origin}"));
             }
         }
@@ -324,7 +324,7 @@ fn restarted_differs(index: usize, machine: &Machine, running: &Replica) -> Opti
 fn different_answers(machines: &[&Machine]) -> Vec<String> {
     let mut wrong = Vec::new();
     // More zones would only take time: all nodes are known to serve equal zones.
-    for zone in machines[0].served.iter_in_tests().filter(|zone| *zone.origin() != catalog_name()).take(10) {
+    for zone in machines[0].served.iter_in_tests().filter(|zone| *zone.origin() != metazone_name()).take(10) {
         for node in zone.sorted() {
             let owner = &node.name();
             let types = node.rrsets().map(|rrset| rrset.rtype).chain([RecordType::AAAA, RecordType::ANY]);

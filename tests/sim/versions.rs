@@ -67,7 +67,7 @@ impl Versions {
     /// Whether replaced versions are still listed.
     pub fn is_contested(replica: &Replica) -> bool {
         let origin = origin(SIGNED);
-        let members = replica.catalog().of(&origin);
+        let members = replica.metazone().of(&origin);
         members.filter(|member| replica.get(member.incarnation).is_some()).count() > 1
     }
 }

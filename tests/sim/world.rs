@@ -451,7 +451,7 @@ impl World {
             Effect::Malformed => self.oracle.alarm(index, poison::MALFORMED),
 
             // Simulated clients have no credentials.
-            Effect::UnstoredCatalog(_) => {}
+            Effect::UnstoredMetazone(_) => {}
             Effect::Ambiguous { zone, serial } => {
                 self.note(|| format!("node {index} tells that serial {serial} of {zone} stood for two contents"));
                 self.oracle.secondary.hear(zone, serial);

@@ -279,7 +279,7 @@ impl Bench {
 
                     Effect::Done { .. } | Effect::VersionFound { .. } => {}
                     Effect::Report { .. } | Effect::Malformed => {}
-                    Effect::Merged { .. } | Effect::Ambiguous { .. } | Effect::UnstoredCatalog(_) => {}
+                    Effect::Merged { .. } | Effect::Ambiguous { .. } | Effect::UnstoredMetazone(_) => {}
                     Effect::Inquiry { .. } | Effect::Inquired { .. } => {}
                 }
             }

@@ -30,7 +30,7 @@ const ZONES: &[(&str, &str)] = &[
     ("corp.example.", include_str!("../../../zones/corp.example.zone")),
     ("8.b.d.0.1.0.0.2.ip6.arpa.", include_str!("../../../zones/8.b.d.0.1.0.0.2.ip6.arpa.zone")),
 ];
-/// A zone that is only visible in transfers, like the catalog.
+/// A zone that is only visible in transfers, like the metazone.
 const HIDDEN: (&str, &str) =
     ("catalog.", "@ 60 SOA ns host 1 2 3 4 5\n@ 60 NS invalid.\nversion 60 TXT 2\na.zones 60 PTR example.\n");
 

@@ -112,7 +112,7 @@ pub(super) fn begin(zones: &ClusterSnapshot, query: &Query<'_>, context: &Contex
         return None;
     }
     Some(Transfer {
-        zone: if zone.is_hidden() { Arc::new(zones.exported_catalog(zone)) } else { zone.clone() },
+        zone: if zone.is_hidden() { Arc::new(zones.exported_metazone(zone)) } else { zone.clone() },
         header: query.header,
         question: query.question.wire.to_vec(),
         edns: query.edns.map(Edns::detached),

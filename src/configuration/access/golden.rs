@@ -1,4 +1,4 @@
-//! Golden tests for the stored form of keys and rules in the catalog.
+//! Golden tests for the stored form of keys and rules in the metazone.
 
 use grapevine_dns::codec::golden::Golden;
 

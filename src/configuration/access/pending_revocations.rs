@@ -1,7 +1,7 @@
-//! Revocations that apply before the catalog that has them is stored.
+//! Revocations that apply before the metazone that has them is stored.
 //!
 //! A node serves only what is on its disk. That must not keep a removed credential valid, so a node also keeps
-//! [`Revocations`] in memory, until its stored catalog has them.
+//! [`Revocations`] in memory, until its stored metazone has them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,10 +16,10 @@ use crate::tables::Tables;
 const MAX_ENDED: usize = 500;
 
 impl Revocations {
-    /// The revocations in a later version of the catalog.
-    pub fn until(before: &Tables, catalog: &Arc<Zone>) -> Revocations {
+    /// The revocations in a later version of the metazone.
+    pub fn until(before: &Tables, metazone: &Arc<Zone>) -> Revocations {
         let mut after = before.clone();
-        let changed = after.advance(Some(catalog));
+        let changed = after.advance(Some(metazone));
         let logouts = changed.iter().filter(|id| id.is::<Logout>() && before.get::<Logout>(&id.key).is_none());
         let sessions = logouts.filter_map(|id| Some(after.get::<Logout>(&id.key)?.sessions.clone())).collect();
         Revocations { credentials: before.revoked_in(&after, &changed), sessions }

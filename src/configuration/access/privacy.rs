@@ -1,7 +1,7 @@
 //! Private zones, which answer only the clients that a rule allows, as with BIND's `allow-query`.
 //!
 //! Privacy is a row with the zone's name. So it outlasts the versions and incarnations of the zone, and applies in all its views.
-//! Nodes serve a zone only once the catalog lists it, so a row that was written earlier is never missing there.
+//! Nodes serve a zone only once the metazone lists it, so a row that was written earlier is never missing there.
 
 use grapevine_dns::zone::Name;
 use serde::{Deserialize, Serialize};

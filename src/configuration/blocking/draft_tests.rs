@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use grapevine_dns::random_tests::rounds;
-use grapevine_dns::zone::{Name, catalog_name};
+use grapevine_dns::zone::{Name, metazone_name};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
@@ -73,7 +73,7 @@ fn meaning(decisions: &Decisions) -> impl PartialEq + std::fmt::Debug {
     let device = |device: &NamedDevice| (device.name.clone(), device.marks().collect::<BTreeSet<_>>());
     let mut names: BTreeMap<Name, _> =
         zones.iter().map(|zone| (zone.origin().clone(), Vec::from_iter(listed_names(zone)))).collect();
-    names.retain(|zone, names| !names.is_empty() && *zone != catalog_name());
+    names.retain(|zone, names| !names.is_empty() && *zone != metazone_name());
     (
         Vec::from_iter(blocking.groups.iter().map(group)),
         Vec::from_iter(blocking.devices.iter().map(device)),

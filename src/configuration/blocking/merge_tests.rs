@@ -1,6 +1,6 @@
 //! Concurrent changes of groups, devices, lists and pauses, and their move from the zone `rpz` into the tables.
 
-use grapevine_dns::zone::catalog_name;
+use grapevine_dns::zone::metazone_name;
 
 use super::change::{BlockingChange, GroupClients};
 use super::config::{ClientGroup, ListPurpose};
@@ -153,7 +153,7 @@ fn changes_that_are_concurrent_with_a_conversion_into_records_apply() {
     let rewrite = |decided: &mut Decisions| decided.commit(&decided.check(&BlockingChange::Convert).expect("an edit"));
     let mut marks = TableDraft::new(converted.snapshot().state().tables().clone(), Author::default());
     ["kids", "guests"].iter().for_each(|name| marks.mark_as_converted(&RowId::of::<Group>(name)));
-    converted.apply(catalog_name(), &marks.finish());
+    converted.apply(metazone_name(), &marks.finish());
     for change in [kids(&["192.0.2.3"], &["192.0.2.1"], Some(true)), BlockingChange::RemoveGroup("guests".to_owned())] {
         let edits = away.check(&change).expect("a valid change");
         away.commit(&edits);

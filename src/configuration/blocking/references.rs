@@ -37,7 +37,7 @@ pub struct LateChanges {
 }
 
 impl Reference {
-    /// The reference in a record of the catalog or of the zone `rpz`.
+    /// The reference in a record of the metazone or of the zone `rpz`.
     pub fn of(record: &RecordKey, tables: &Tables) -> Option<Reference> {
         if let Some((group, client)) = tables.element_in::<Group, _>(record) {
             return Some(Reference { holder: Holder::Group(group), client });

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use grapevine_dns::master::ZoneFile;
-use grapevine_dns::zone::{Change, Name, Zone, ZoneContent, ZoneSet, catalog_name};
+use grapevine_dns::zone::{Change, Name, Zone, ZoneContent, ZoneSet, metazone_name};
 
 use super::change::{BlockingChange, ChangeOutcome, GroupClients, RuleScope};
 use super::change_lists::checked_source;
@@ -77,7 +77,7 @@ impl Decisions {
         };
         let said = checked.values().flat_map(|checked| &checked.said).map(text).collect();
         let edits = checked.into_iter().map(|(zone, checked)| (zone, checked.records));
-        Ok(Edits(edits.chain([(catalog_name(), entries.finish()?.0)]).filter(|(_, it)| !it.is_empty()).collect(), said))
+        Ok(Edits(edits.chain([(metazone_name(), entries.finish()?.0)]).filter(|(_, it)| !it.is_empty()).collect(), said))
     }
 
     pub(super) fn check(&self, change: &BlockingChange) -> Result<Edits, ChangeRefused> {

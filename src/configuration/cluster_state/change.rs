@@ -1,6 +1,6 @@
 //! A change of the cluster's configuration.
 
-use grapevine_dns::zone::{Name, catalog_name};
+use grapevine_dns::zone::{Name, metazone_name};
 
 use super::entry_change::EntryChange;
 use crate::blocking::BlockingChange;
@@ -10,7 +10,7 @@ use crate::blocking::BlockingChange;
 pub enum ClusterChange {
     /// A change of blocking: of names, lists, groups or pauses.
     Blocking(BlockingChange),
-    /// Something in the catalog.
+    /// Something in the metazone.
     Entry(Box<EntryChange>),
 }
 
@@ -27,7 +27,7 @@ impl From<EntryChange> for ClusterChange {
 }
 
 impl ClusterChange {
-    /// Whether the change can edit both the catalog and the policy zone.
+    /// Whether the change can edit both the metazone and the policy zone.
     pub fn edits_two_zones(&self) -> bool {
         matches!(self, ClusterChange::Blocking(change) if change.has_rows())
     }
@@ -36,7 +36,7 @@ impl ClusterChange {
     pub fn zone(&self) -> Name {
         match self {
             ClusterChange::Blocking(change) => change.zone(),
-            ClusterChange::Entry(_) => catalog_name(),
+            ClusterChange::Entry(_) => metazone_name(),
         }
     }
 }

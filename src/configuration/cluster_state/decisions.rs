@@ -1,10 +1,10 @@
-//! The tables in one version of the catalog, with the indexes and observations that are derived from it.
+//! The tables in one version of the metazone, with the indexes and observations that are derived from it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use grapevine_dns::zone::{Name, ZoneSet, catalog_name};
-use grapevine_replication::{NoteKind, catalog_notes};
+use grapevine_dns::zone::{Name, ZoneSet, metazone_name};
+use grapevine_replication::{NoteKind, metazone_notes};
 
 use super::orphaned_rules::OrphanedRules;
 use crate::access::{Access, EndedSessions, Logout, Revocations, Rule, TsigKey, ZonePrivacy};
@@ -26,14 +26,14 @@ pub struct Decisions {
     orphaned: OrphanedRules,
     local: Arc<LocalNames>,
     views: Arc<Views>,
-    /// Revocations that apply although the stored catalog does not have them yet.
+    /// Revocations that apply although the stored metazone does not have them yet.
     pub(super) revoked: Revocations,
     silent: BTreeMap<Name, BTreeSet<u64>>,
     expired: BTreeSet<Name>,
 }
 
 impl Decisions {
-    /// Those of an empty catalog.
+    /// Those of an empty metazone.
     pub(super) fn new(sealer: Arc<KeySealer>) -> Decisions {
         let (access, orphaned, local, views, revoked, silent, expired) = Default::default();
         Decisions { tables: Tables::new(&TABLES, sealer), access, orphaned, local, views, revoked, silent, expired }
@@ -42,7 +42,7 @@ impl Decisions {
     /// Those in a later version of the zones, and whether they differ. The cost depends on what has changed.
     pub(super) fn after(&self, zones: &ZoneSet) -> (Decisions, bool) {
         let mut next = self.clone();
-        let mut changed = next.tables.advance(zones.get(&catalog_name()));
+        let mut changed = next.tables.advance(zones.get(&metazone_name()));
         next.orphaned = self.orphaned.after(zones, &next.tables, &changed);
         if next.orphaned != self.orphaned {
             changed.extend(self.orphaned.iter().chain(next.orphaned.iter()).map(|rule| RowId::of::<Rule>(rule)));
@@ -54,13 +54,13 @@ impl Decisions {
             next.views = Arc::new(Views::new(next.tables.all::<View>().map(|row| row.value)));
         }
         next.silent.clear();
-        for text in catalog_notes(zones, NoteKind::Silent) {
+        for text in metazone_notes(zones, NoteKind::Silent) {
             let read = |(zone, since): (&str, &str)| Some((zone.parse().ok()?, since.parse().ok()?));
             if let Some((zone, since)) = text.split_once(' ').and_then(read) {
                 next.silent.entry(zone).or_default().insert(since);
             }
         }
-        next.expired = catalog_notes(zones, NoteKind::Expired).iter().filter_map(|text| text.parse().ok()).collect();
+        next.expired = metazone_notes(zones, NoteKind::Expired).iter().filter_map(|text| text.parse().ok()).collect();
         let remembers_others = *self.access.private.remembered() != zones.remembered_private;
         if remembers_others {
             Arc::make_mut(&mut next.access).private.remember(&zones.remembered_private);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use grapevine_dns::zone::{Change, Name, ViewName, ZoneSet};
-use grapevine_replication::{MissedChange, NoteKind, catalog_notes_of, change_catalog_notes};
+use grapevine_replication::{MissedChange, NoteKind, metazone_notes_of, change_metazone_notes};
 
 use super::ClusterSnapshot;
 use crate::access::{AccessRule, EndedSessions, Logout, Removal, Revocations, Rule, TsigKey, bounded};
@@ -246,7 +246,7 @@ impl EntryDraft<'_> {
             EntryChange::Reseal(trouble) => self.rows.reseal(*trouble),
             EntryChange::ExpireTombstones(time_ms) => self.rows.expire_tombstones(*time_ms),
             EntryChange::DropAliasNotes(notes) => {
-                self.observed.extend(change_catalog_notes(NoteKind::Alias, notes, &[]));
+                self.observed.extend(change_metazone_notes(NoteKind::Alias, notes, &[]));
             }
         }
         Ok(())
@@ -257,15 +257,15 @@ impl EntryDraft<'_> {
         self.rows.changes_policy()
     }
 
-    /// The edit of the catalog, and a note about it for the history.
+    /// The edit of the metazone, and a note about it for the history.
     pub fn finish(mut self) -> Result<(Vec<Change>, String), ChangeRefused> {
         for row in std::mem::take(&mut self.views).finish(self.rows.tables())? {
             self.change(&row)?;
         }
         self.write_local()?;
         for kind in [NoteKind::Silent, NoteKind::Expired].into_iter().filter(|_| !self.unfollowed.is_empty()) {
-            let remove = catalog_notes_of(self.zones, kind, |zone| self.unfollowed.contains(zone));
-            self.observed.extend(change_catalog_notes(kind, &remove, &[]));
+            let remove = metazone_notes_of(self.zones, kind, |zone| self.unfollowed.contains(zone));
+            self.observed.extend(change_metazone_notes(kind, &remove, &[]));
         }
         let EntryDraft { rows, mut observed, mut notes, .. } = self;
         observed.extend(rows.finish());

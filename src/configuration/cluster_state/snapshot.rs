@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::ops::Deref;
 use std::sync::{Arc, LazyLock};
 
-use grapevine_dns::zone::{Change, Name, ViewName, Zone, ZoneSet, catalog_name};
+use grapevine_dns::zone::{Change, Name, ViewName, Zone, ZoneSet, metazone_name};
 
 use super::ClusterState;
 use crate::access::Revocations;
@@ -44,12 +44,12 @@ impl ClusterSnapshot {
         ClusterSnapshot { state: self.state.after(&zones), zones, of_views: None }
     }
 
-    /// The snapshot that a dry run would lead to, from its zones and its changes of the catalog.
-    pub fn previewing(&self, mut zones: ZoneSet, catalog_changes: &[Change]) -> ClusterSnapshot {
-        if let Some(catalog) = self.get(&catalog_name()).filter(|_| !catalog_changes.is_empty()) {
-            let mut changed = catalog.preview(catalog_changes);
+    /// The snapshot that a dry run would lead to, from its zones and its changes of the metazone.
+    pub fn previewing(&self, mut zones: ZoneSet, metazone_changes: &[Change]) -> ClusterSnapshot {
+        if let Some(metazone) = self.get(&metazone_name()).filter(|_| !metazone_changes.is_empty()) {
+            let mut changed = metazone.preview(metazone_changes);
             // The configuration is read again only from another version.
-            changed.set_version(catalog.version().map(|byte| !byte));
+            changed.set_version(metazone.version().map(|byte| !byte));
             zones.insert(Arc::new(changed));
         }
         self.next(Arc::new(zones))
@@ -62,9 +62,9 @@ impl ClusterSnapshot {
         Some(ClusterSnapshot { zones: Arc::clone(&self.zones), state, of_views: None })
     }
 
-    /// The revocations in a later version of the catalog.
-    pub fn revoked_in(&self, catalog: &Arc<Zone>) -> Revocations {
-        Revocations::until(self.state.tables(), catalog)
+    /// The revocations in a later version of the metazone.
+    pub fn revoked_in(&self, metazone: &Arc<Zone>) -> Revocations {
+        Revocations::until(self.state.tables(), metazone)
     }
 
     /// The same decisions with other signed versions of the same zones.

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use grapevine_dns::net::HardwareAddress;
-use grapevine_dns::zone::{Change, Name, NameMap, PrivateZones, Zone, ZoneSet, catalog_name};
+use grapevine_dns::zone::{Change, Name, NameMap, PrivateZones, Zone, ZoneSet, metazone_name};
 use grapevine_replication::following_zones;
 
 use super::decisions::Decisions;
@@ -19,10 +19,10 @@ use crate::tables::{Author, ListedRow, RowChange, Schema, TableDraft, TableError
 /// The cluster's configuration, which all nodes share.
 #[derive(Clone, Debug)]
 pub struct ClusterState {
-    /// Opens what is sealed in the catalog.
+    /// Opens what is sealed in the metazone.
     sealer: Arc<KeySealer>,
     decisions: Arc<Decisions>,
-    /// The version of the catalog that was read last, and the generation of the cluster key.
+    /// The version of the metazone that was read last, and the generation of the cluster key.
     looked_at: (Option<[u8; 8]>, u64),
     /// The same as `decisions`, from that version. `decisions` is replaced only if its content changes.
     latest: Arc<Decisions>,
@@ -70,10 +70,10 @@ impl ClusterState {
 
     /// The state in these zones, which are a later version. The cost depends on what has changed.
     pub(super) fn after(self: &Arc<ClusterState>, zones: &ZoneSet) -> Arc<ClusterState> {
-        let looked_at = (zones.get(&catalog_name()).map(|catalog| catalog.version()), self.sealer.generation());
-        let is_same_catalog = looked_at == self.looked_at && *self.private().remembered() == zones.remembered_private;
+        let looked_at = (zones.get(&metazone_name()).map(|metazone| metazone.version()), self.sealer.generation());
+        let is_same_metazone = looked_at == self.looked_at && *self.private().remembered() == zones.remembered_private;
         let (mut latest, mut decisions) = (Arc::clone(&self.latest), Arc::clone(&self.decisions));
-        if !is_same_catalog {
+        if !is_same_metazone {
             let (next, differs) = self.latest.after(zones);
             latest = Arc::new(next);
             if differs {
@@ -102,10 +102,10 @@ impl ClusterState {
             rules.insert(zone.origin().clone(), of_zone);
         }
         has_new_rules |= rules.len() != self.zones.len();
-        if is_same && !has_new_rules && is_same_catalog && self.is_joining == zones.is_incomplete {
+        if is_same && !has_new_rules && is_same_metazone && self.is_joining == zones.is_incomplete {
             return Arc::clone(self);
         }
-        let expired = if is_same_catalog { self.expired.clone() } else { expired_zones(&decisions, zones) };
+        let expired = if is_same_metazone { self.expired.clone() } else { expired_zones(&decisions, zones) };
         let new = || Arc::new(ClientRules::new(&blocking, &rules));
         let clients = if has_new_rules { new() } else { Arc::clone(&self.clients) };
         let policy_parts = PolicyZone::with_parts(policy_zone, &rules);
@@ -122,7 +122,7 @@ impl ClusterState {
             zones: rules,
             policy_parts,
             clients,
-            kinds: if is_same_catalog { self.kinds.clone() } else { self.kinds.after(zones) },
+            kinds: if is_same_metazone { self.kinds.clone() } else { self.kinds.after(zones) },
         })
     }
 

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
-use grapevine_dns::zone::{Name, Zone, ZoneSet, catalog_name};
+use grapevine_dns::zone::{Name, Zone, ZoneSet, metazone_name};
 use grapevine_replication::{following_zones, with_members};
 
 use super::{ClusterSnapshot, ClusterState};
@@ -37,8 +37,8 @@ pub enum ZoneKind {
     Policy,
     /// Such a zone that is transferred from a primary, or was signed elsewhere.
     PolicyFeed,
-    /// The cluster's own catalog, with its configuration.
-    Catalog,
+    /// The metazone, with its configuration.
+    Metazone,
 }
 
 /// An operation whose result depends on the kind of the zone.
@@ -85,7 +85,7 @@ impl ZoneKind {
             ZoneKind::PackedList => [NO,    NO,   NO,   NO,    NO,     YES,     NO],
             ZoneKind::Policy =>     [NO,    YES,  NO,   NO,    YES,    YES,     YES],
             ZoneKind::PolicyFeed => [NO,    YES,  NO,   NO,    NO,     YES,     YES],
-            ZoneKind::Catalog =>    [NO,    YES,  NO,   NO,    NO,     NO,      NO],
+            ZoneKind::Metazone =>    [NO,    YES,  NO,   NO,    NO,     NO,      NO],
         };
         row[operation as usize]
     }
@@ -98,7 +98,7 @@ impl ZoneKind {
             _ if group_of(origin).is_some() => ZoneKind::Group,
             _ if *origin == policy_zone() => ZoneKind::Rules,
             _ if *origin == imported_zone() => ZoneKind::Policy,
-            _ if *origin == catalog_name() => ZoneKind::Catalog,
+            _ if *origin == metazone_name() => ZoneKind::Metazone,
             _ => ZoneKind::Primary,
         }
     }
@@ -113,9 +113,9 @@ impl ZoneKind {
         self.is_managed() || matches!(self, ZoneKind::Policy | ZoneKind::PolicyFeed)
     }
 
-    /// Whether the zone is not the catalog.
+    /// Whether the zone is not the metazone.
     pub fn is_zone(self) -> bool {
-        self != ZoneKind::Catalog
+        self != ZoneKind::Metazone
     }
 
     /// The kind of the same zone if it is transferred from a primary.
@@ -138,15 +138,15 @@ pub fn is_disposable(zone: &Zone) -> bool {
 pub(super) struct KindIndex {
     /// The zones in `resolver.policies`, except `rpz`.
     pub(super) policies: Vec<Name>,
-    /// The catalog, and the secondary zones in it. They need a scan, which happens at most once for each version.
+    /// The metazone, and the secondary zones in it. They need a scan, which happens at most once for each version.
     secondaries: Arc<(ZoneSet, OnceLock<BTreeSet<Name>>)>,
 }
 
 impl KindIndex {
-    /// The index for another version of the catalog.
+    /// The index for another version of the metazone.
     pub(super) fn after(&self, zones: &ZoneSet) -> KindIndex {
-        let catalog = ZoneSet::new(zones.get(&catalog_name()).cloned());
-        KindIndex { policies: self.policies.clone(), secondaries: Arc::new((catalog, OnceLock::new())) }
+        let metazone = ZoneSet::new(zones.get(&metazone_name()).cloned());
+        KindIndex { policies: self.policies.clone(), secondaries: Arc::new((metazone, OnceLock::new())) }
     }
 }
 
@@ -166,7 +166,7 @@ impl ClusterState {
         operation.is_public() && self.private().contains(origin)
     }
 
-    /// Scans the catalog only if the result depends on it. Queries must not wait for that.
+    /// Scans the metazone only if the result depends on it. Queries must not wait for that.
     fn has_kind(&self, zone: &Zone, is_wanted: impl Fn(ZoneKind) -> bool) -> bool {
         let kind = self.kind_by_content(zone);
         let result = is_wanted(kind);
@@ -175,8 +175,8 @@ impl ClusterState {
 
     /// The origins of the secondary zones.
     pub fn secondaries(&self) -> &BTreeSet<Name> {
-        let (catalog, origins) = &*self.kinds.secondaries;
-        origins.get_or_init(|| following_zones(catalog))
+        let (metazone, origins) = &*self.kinds.secondaries;
+        origins.get_or_init(|| following_zones(metazone))
     }
 
     /// Whether a name in wire form and lower case can be in a policy zone. Every query pays for this test, and for no other.
@@ -197,7 +197,7 @@ impl ClusterState {
     fn kind_by_content(&self, zone: &Zone) -> ZoneKind {
         let origin = zone.origin();
         if zone.is_hidden() {
-            return ZoneKind::Catalog;
+            return ZoneKind::Metazone;
         }
         if self.may_be_in_policy_zone(origin.as_wire()) {
             // `list` and `group` are top-level domains too. The zone of a removed list or group can stay, as after an undo.
@@ -259,9 +259,9 @@ impl ClusterSnapshot {
         self.iter().filter(|zone| zone.is_overlay())
     }
 
-    /// The cluster's catalog for the secondaries that get this snapshot. It lists the zones that they are meant to serve.
-    pub fn exported_catalog(&self, catalog: &Zone) -> Zone {
-        with_members(catalog, |member| {
+    /// The metazone for the secondaries that get this snapshot. It lists the zones that they are meant to serve.
+    pub fn exported_metazone(&self, metazone: &Zone) -> Zone {
+        with_members(metazone, |member| {
             let origin = member.without_view();
             let is_listed = member.view().is_none_or(|view| {
                 self.view() == Some(&view) && self.get(&origin).is_some() && self.base().get(&origin).is_none()

@@ -11,7 +11,7 @@ use data_encoding::BASE64_NOPAD;
 /// The length of the nonce in front of a ciphertext.
 const NONCE: usize = 24;
 
-/// Encrypts secrets for the catalog, which is on every disk and can be transferred. All nodes have the same root keys,
+/// Encrypts secrets for the metazone, which is on every disk and can be transferred. All nodes have the same root keys,
 /// derived from the cluster's keys.
 #[derive(Default)]
 pub struct KeySealer {

@@ -112,7 +112,7 @@ pub fn lease_changes(
             Some(_) => {}
         }
     }
-    // Renewals wait until one is urgent, so that they do not push other edits out of the catalog's log.
+    // Renewals wait until one is urgent, so that they do not push other edits out of the metazone's log.
     wanted.values().chain(renewals.iter().filter(|_| is_due)).map(RowChange::put).chain(changes).collect()
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use grapevine_dns::zone::{Change, Rdata, Record, Soa, ZoneContent, ZoneSet};
-use grapevine_replication::{Catalog, IncarnationId, ListedZone, catalog_genesis, change_catalog_notes};
+use grapevine_replication::{Metazone, IncarnationId, ListedZone, metazone_genesis, change_metazone_notes};
 
 use super::*;
 use crate::registry::TABLES;
@@ -46,12 +46,12 @@ fn published(catalogs: [&Zone; 2], taken: &[String]) -> ClusterSnapshot {
         draft.change(&RowChange::put(&mirror.parse::<SecondaryZone>().expect("a zone"))).expect("a valid row");
     }
     let mut changes = draft.finish();
-    changes.extend(change_catalog_notes(NoteKind::Member, &[], taken));
+    changes.extend(change_metazone_notes(NoteKind::Member, &[], taken));
     for (id, origin) in [(7, ZONE), (8, "old."), (9, "new.")] {
         let member = ListedZone { origin: name(origin), generation: 1, incarnation: IncarnationId([id; 16]) };
-        changes.extend(Catalog::list(&member).into_iter().chain([Catalog::list_as_mirrored(&member)]));
+        changes.extend(Metazone::list(&member).into_iter().chain([Metazone::list_as_mirrored(&member)]));
     }
-    let mut own = catalog_genesis().served().to_content();
+    let mut own = metazone_genesis().served().to_content();
     for change in changes {
         if let Change::Add(record) = change {
             own.add(record);

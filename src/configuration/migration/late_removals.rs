@@ -30,16 +30,16 @@ pub fn late_removal_set(zone: &Name, edit: Dot) -> String {
 /// The changes of rows for the first edit in the log of `rpz` or `imported` that needs some, and their source.
 pub fn late_removals(
     zone: &ZoneReplica,
-    catalog: &ZoneReplica,
+    metazone: &ZoneReplica,
     tables: &Tables,
     wall_ms: u64,
 ) -> Option<(Vec<RowChange>, EditSource)> {
     let rows_of =
-        |batch: &Batch| catalog.requested(batch.source.request.as_ref()?).filter(|it| it.adds.iter().any(is_cell));
+        |batch: &Batch| metazone.requested(batch.source.request.as_ref()?).filter(|it| it.adds.iter().any(is_cell));
     let is_move = |batch: &&Batch| is_conversion(&batch.source) || rows_of(batch).is_some();
     let (moves, mut edits): (Vec<_>, Vec<_>) = zone.newest_batches().map(|batch| &**batch).partition(is_move);
-    // An older change set can be a move whose rows have left the catalog's log.
-    let oldest = catalog.newest_batches().last().map(|batch| batch.hlc);
+    // An older change set can be a move whose rows have left the metazone's log.
+    let oldest = metazone.newest_batches().last().map(|batch| batch.hlc);
     let may_be_move = |batch: &Batch| batch.source.is_atomic() && oldest.is_none_or(|oldest| batch.hlc < oldest);
     edits.reverse();
     moves.iter().filter(|moved| !moved.removes.is_empty()).find_map(|moved| {

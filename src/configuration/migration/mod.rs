@@ -3,7 +3,7 @@
 //!
 //! | file | old form | conversion |
 //! |---|---|---|
-//! | `catalog` | users, tokens, keys, rules and settings as records of the catalog | whenever they are read |
+//! | `metazone` | users, tokens, keys, rules and settings as records of the metazone | whenever they are read |
 //! | `format_row` | the row of a retired table | none; it is ignored |
 //! | `policy` | groups, devices, lists and pauses as records of `rpz` | by a replicated edit |
 //! | `imported` | local names as records of `imported` | by a replicated edit |
@@ -11,7 +11,7 @@
 //! Replicated edits are idempotent, and run again if an old form arrives late or by an undo. For the last two forms,
 //! `late_removals` applies concurrent removals, and `screen` refuses new records. `docs/internals/migration.md` has the reasons.
 
-pub(crate) mod catalog;
+pub(crate) mod metazone;
 mod format_row;
 mod imported;
 mod late_removals;

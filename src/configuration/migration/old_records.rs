@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use grapevine_dns::zone::{Name, RecordKey, Zone};
 
-use super::catalog::{self, Form};
+use super::metazone::{self, Form};
 use super::policy;
 use crate::encryption::KeySealer;
 use crate::tables::cell::Cell;
 use crate::tables::slot::{Context, Decoded};
 use crate::tables::{Author, OldForms, Schema, Trouble};
 
-/// The records of the catalog and of the zone `rpz` that stand for rows.
+/// The records of the metazone and of the zone `rpz` that stand for rows.
 pub(crate) struct OldRecords;
 
 impl OldForms for OldRecords {
@@ -20,27 +20,27 @@ impl OldForms for OldRecords {
     }
 
     fn places(&self, record: &RecordKey, sealer: &KeySealer) -> Vec<(&'static str, String)> {
-        catalog::places(record, sealer)
+        metazone::places(record, sealer)
     }
 
     fn is_readable(&self, record: &RecordKey, sealer: &KeySealer) -> bool {
-        catalog::plain(record, sealer).is_some()
+        metazone::plain(record, sealer).is_some()
     }
 
     fn cells(&self, schema: &Schema, records: &[&RecordKey], context: Context<'_>) -> Vec<Cell> {
-        catalog::cells(schema, records, context)
+        metazone::cells(schema, records, context)
     }
 
     fn lacks_instances(&self, schema: &Schema) -> bool {
-        catalog::lacks_instances(schema)
+        metazone::lacks_instances(schema)
     }
 
     fn resealed(&self, record: &RecordKey, sealer: &KeySealer) -> Option<(Trouble, RecordKey)> {
-        catalog::resealed(record, sealer)
+        metazone::resealed(record, sealer)
     }
 
     fn author_of(&self, record: &RecordKey, context: Context<'_>) -> Author {
-        catalog::author_of(record, context)
+        metazone::author_of(record, context)
     }
 
     fn author_records(
@@ -49,15 +49,15 @@ impl OldForms for OldRecords {
         author: &dyn Fn(&RecordKey) -> Author,
         context: Context<'_>,
     ) -> (Vec<RecordKey>, Vec<RecordKey>) {
-        catalog::author_notes(removed, added, author, context)
+        metazone::author_notes(removed, added, author, context)
     }
 
     fn has_author(&self, owner: &[u8]) -> bool {
-        catalog::is_author_note(owner)
+        metazone::is_author_note(owner)
     }
 
-    fn with_authors_at(&self, catalog: &Zone, owners: &BTreeSet<Name>) -> Vec<RecordKey> {
-        catalog::with_notes(catalog, owners)
+    fn with_authors_at(&self, metazone: &Zone, owners: &BTreeSet<Name>) -> Vec<RecordKey> {
+        metazone::with_notes(metazone, owners)
     }
 
     fn return_marker(&self, schema: &Schema, key: &str, row: &Decoded<'_>) -> Option<RecordKey> {

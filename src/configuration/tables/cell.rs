@@ -1,6 +1,6 @@
 //! A cell is one value of one field of a row. It is the unit of replication.
 //!
-//! Each cell is a key in the catalog's observed-remove set, so it shares the batches, version vectors and durability of zones,
+//! Each cell is a key in the metazone's observed-remove set, so it shares the batches, version vectors and durability of zones,
 //! and one batch can change rows and the list of zones together. The key is below `ext`, which is never served, and has a
 //! private type. Nodes that do not know it store it and pass it on.
 
@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 
 use data_encoding::{BASE64_NOPAD, HEXLOWER};
 use grapevine_dns::codec;
-use grapevine_dns::zone::{Name, Rdata, RecordKey, RecordType, catalog_name, wire_parent};
+use grapevine_dns::zone::{Name, Rdata, RecordKey, RecordType, metazone_name, wire_parent};
 use serde::{Deserialize, Serialize};
 
 use super::kind::{Schema, Secrecy};
@@ -21,7 +21,7 @@ pub(crate) const PRESENCE: &str = "";
 /// The most bytes of a name in an [`Author`].
 const MAX_NAME: usize = 128;
 
-static ROWS: LazyLock<Name> = LazyLock::new(|| format!("rows.ext.{}", catalog_name()).parse().expect("a name"));
+static ROWS: LazyLock<Name> = LazyLock::new(|| format!("rows.ext.{}", metazone_name()).parse().expect("a name"));
 
 /// The author of a change.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
@@ -168,7 +168,7 @@ pub(super) fn is_sealed(record: &RecordKey) -> bool {
     envelope(record).is_some_and(|envelope| envelope.format == SEALED)
 }
 
-/// The name of the table that a name of the catalog belongs to.
+/// The name of the table that a name of the metazone belongs to.
 pub(super) fn table_at(owner: &[u8]) -> Option<&str> {
     let table = wire_parent(owner).filter(|table| wire_parent(table) == Some(ROWS.as_wire()))?;
     std::str::from_utf8(table.get(1..=usize::from(table[0]))?).ok()

@@ -43,7 +43,7 @@ pub enum RowVerb {
 }
 
 impl Tables {
-    /// The rows that an edit of the catalog has changed. Rows in old forms are omitted.
+    /// The rows that an edit of the metazone has changed. Rows in old forms are omitted.
     pub fn changed_rows(&self, delta: &ZoneDelta) -> Vec<ChangedRow> {
         // Each row comes with whether it existed before and after, as far as the edit shows that.
         let mut rows = BTreeMap::<_, (ChangedRow, [bool; 2])>::new();

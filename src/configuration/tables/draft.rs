@@ -1,4 +1,4 @@
-//! A series of changes of rows, each checked against the result of those before it. They become one edit of the catalog.
+//! A series of changes of rows, each checked against the result of those before it. They become one edit of the metazone.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -259,7 +259,7 @@ impl TableDraft {
         self.changed.iter().any(|id| self.tables.schema(id).is_policy())
     }
 
-    /// The edit of the catalog.
+    /// The edit of the metazone.
     pub fn finish(self) -> Vec<Change> {
         let RowDelta { mut removed, mut added } = self.delta;
         let author = |record: &RecordKey| self.kept_authors.get(record).unwrap_or(&self.author).clone();

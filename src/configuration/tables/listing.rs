@@ -44,14 +44,14 @@ impl Tables {
         rows.into_iter().map(row).collect()
     }
 
-    /// The key of a row and the element of its list, if a record of the catalog adds one.
+    /// The key of a row and the element of its list, if a record of the metazone adds one.
     pub fn element_in<K: Kind, E: DeserializeOwned>(&self, record: &RecordKey) -> Option<(String, E)> {
         let (_, key) = self.places(record).pop().filter(|(schema, _)| schema.is::<K>())?;
         let cell = Cell::decode(record, &self.sealer).ok().filter(|cell| cell.value.is_some())?;
         Some((key, serde_json::from_str(&cell.register.element?).ok()?))
     }
 
-    /// The rows of a table that are whole among these records of the catalog.
+    /// The rows of a table that are whole among these records of the metazone.
     pub fn rows_in<'r, K: Kind>(&self, records: impl Iterator<Item = &'r RecordKey>) -> Vec<K> {
         let cells = records.filter(|record| table_at(record.owner.as_wire()) == Some(K::TABLE));
         rows_in(&cells.cloned().collect(), self).all::<K>().map(|row| row.value.clone()).collect()

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use grapevine_dns::zone::{Name, Record, RecordKey, Zone};
-use grapevine_replication::CatalogRows;
+use grapevine_replication::MetazoneRows;
 
 use super::cell::{Author, Cell, envelope_key, table_at};
 use super::kind::{Role, Schema};
@@ -19,7 +19,7 @@ pub struct Registry {
 
 /// Translates the rows that earlier releases have stored as records. Owners are in wire form.
 pub(crate) trait OldForms: Sync {
-    /// The table whose old forms are at a name of the catalog.
+    /// The table whose old forms are at a name of the metazone.
     fn table_at(&self, owner: &[u8]) -> Option<&'static str>;
     /// The tables and keys that a record belongs to.
     fn places(&self, record: &RecordKey, sealer: &KeySealer) -> Vec<(&'static str, String)>;
@@ -40,10 +40,10 @@ pub(crate) trait OldForms: Sync {
         author: &dyn Fn(&RecordKey) -> Author,
         context: Context<'_>,
     ) -> (Vec<RecordKey>, Vec<RecordKey>);
-    /// Whether a name of the catalog has the author of a record.
+    /// Whether a name of the metazone has the author of a record.
     fn has_author(&self, owner: &[u8]) -> bool;
     /// The records whose authors are at these names.
-    fn with_authors_at(&self, catalog: &Zone, owners: &BTreeSet<Name>) -> Vec<RecordKey>;
+    fn with_authors_at(&self, metazone: &Zone, owners: &BTreeSet<Name>) -> Vec<RecordKey>;
     /// If a row was copied from the zone `rpz`, the cell that replaces it when an undo moves it back.
     fn return_marker(&self, schema: &Schema, key: &str, row: &Decoded<'_>) -> Option<RecordKey>;
     /// Whether a key has that marker, and other cells.
@@ -61,7 +61,7 @@ impl Registry {
         self.schemas.iter().filter(|schema| schema.role.is_configuration())
     }
 
-    /// The tables and keys that a record of the catalog belongs to.
+    /// The tables and keys that a record of the metazone belongs to.
     pub(super) fn places(&self, record: &RecordKey, sealer: &KeySealer) -> Vec<(&'static Schema, String)> {
         match table_at(record.owner.as_wire()) {
             Some(table) => self.named(table).zip(envelope_key(record)).into_iter().collect(),
@@ -79,7 +79,7 @@ impl fmt::Debug for Registry {
     }
 }
 
-impl CatalogRows for Registry {
+impl MetazoneRows for Registry {
     fn is_logged(&self, owner: &[u8]) -> bool {
         let table = table_at(owner).or_else(|| self.old_forms.table_at(owner));
         table.is_some_and(|table| self.named(table).is_none_or(|schema| schema.role != Role::Internal))

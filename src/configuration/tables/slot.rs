@@ -88,7 +88,7 @@ pub(crate) struct Context<'a> {
     pub(super) old_forms: &'static dyn OldForms,
     pub(crate) sealer: &'a KeySealer,
     /// Has the authors of old forms.
-    pub(crate) catalog: Option<&'a Zone>,
+    pub(crate) metazone: Option<&'a Zone>,
 }
 
 impl<'r> Decoded<'r> {

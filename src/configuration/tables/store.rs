@@ -1,4 +1,4 @@
-//! All tables in one version of the catalog. The maps are persistent, so the next version costs only what has changed.
+//! All tables in one version of the metazone. The maps are persistent, so the next version costs only what has changed.
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,7 +53,7 @@ pub struct Tables {
     pub(crate) sealer: Arc<KeySealer>,
     /// The generation of the sealer with which the cells were decrypted.
     generation: u64,
-    catalog: Option<Arc<Zone>>,
+    metazone: Option<Arc<Zone>>,
     /// Rises with each change of the blocking configuration, and of the cluster keys.
     policy_version: u64,
     slots: BTreeMap<&'static str, Map<String, Arc<Slot>>>,
@@ -70,14 +70,14 @@ pub struct Tables {
 impl Tables {
     /// Empty tables of a node with these cluster keys.
     pub fn new(registry: &'static Registry, sealer: Arc<KeySealer>) -> Tables {
-        let (catalog, policy_version, slots, aliases, credentials, troubles, tombstones, later, revoked) =
+        let (metazone, policy_version, slots, aliases, credentials, troubles, tombstones, later, revoked) =
             Default::default();
         let generation = sealer.generation();
         Tables {
             registry,
             sealer,
             generation,
-            catalog,
+            metazone,
             policy_version,
             slots,
             aliases,
@@ -99,24 +99,24 @@ impl Tables {
         self.registry.named(id.table).expect("ids are made only for registered tables")
     }
 
-    /// The tables and keys that a record of the catalog belongs to.
+    /// The tables and keys that a record of the metazone belongs to.
     pub(super) fn places(&self, record: &RecordKey) -> Vec<(&'static Schema, String)> {
         self.registry.places(record, &self.sealer)
     }
 
-    /// Moves to another version of the catalog. Returns the rows that may have changed.
-    pub fn advance(&mut self, catalog: Option<&Arc<Zone>>) -> BTreeSet<RowId> {
+    /// Moves to another version of the metazone. Returns the rows that may have changed.
+    pub fn advance(&mut self, metazone: Option<&Arc<Zone>>) -> BTreeSet<RowId> {
         let mut changed = BTreeSet::new();
-        if self.generation != self.sealer.generation() || catalog.is_none() {
+        if self.generation != self.sealer.generation() || metazone.is_none() {
             changed.extend(self.ids());
             let policy_version =
                 self.policy_version + u64::from(self.generation != self.sealer.generation() || !changed.is_empty());
             *self = Tables { revoked: Arc::clone(&self.revoked), policy_version, ..self.emptied() };
         }
-        let before = std::mem::replace(&mut self.catalog, catalog.cloned());
+        let before = std::mem::replace(&mut self.metazone, metazone.cloned());
         let (mut removed, mut added, old_forms) = (Vec::new(), Vec::new(), self.registry.old_forms);
         let records = |entry| records(entry, old_forms);
-        match (&before, catalog) {
+        match (&before, metazone) {
             (Some(before), Some(after)) if Arc::ptr_eq(before, after) => {}
             (Some(before), Some(after)) => {
                 let mut notes = BTreeSet::new();
@@ -354,11 +354,11 @@ impl Tables {
     }
 
     pub(crate) fn context(&self) -> Context<'_> {
-        Context { old_forms: self.registry.old_forms, sealer: &self.sealer, catalog: self.catalog.as_deref() }
+        Context { old_forms: self.registry.old_forms, sealer: &self.sealer, metazone: self.metazone.as_deref() }
     }
 }
 
-/// The records at a name of the catalog, if they belong to a table.
+/// The records at a name of the metazone, if they belong to a table.
 fn records<'z>(entry: NameEntry<'z>, old_forms: &dyn OldForms) -> impl Iterator<Item = RecordKey> + use<'z> {
     let is_ours = table_at(entry.owner()).is_some() || old_forms.table_at(entry.owner()).is_some();
     entry.rrsets().filter(move |_| is_ours).flat_map(move |rrset| {

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use grapevine_dns::zone::{Record, RecordKey, ZoneDelta};
-use grapevine_replication::CatalogRows;
+use grapevine_replication::MetazoneRows;
 
 use super::cell::{Cell, PRESENCE, Register, Unreadable, is_cell};
 use super::draft::{RowChange, TableDraft, TableError};
@@ -57,7 +57,7 @@ impl Reversal {
 }
 
 impl RowDelta {
-    /// Adds the next edit of the catalog that belongs to the change.
+    /// Adds the next edit of the metazone that belongs to the change.
     pub fn append(&mut self, edit: &ZoneDelta, registry: &Registry) {
         let keys = |records: &'_ [Record]| -> Vec<RecordKey> {
             records.iter().filter(|record| registry.is_logged(record.owner.as_wire())).map(Record::key).collect()

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use grapevine_dns::zone::{Name, Zone, ZoneSet, catalog_name, serial_gt, served_serial};
+use grapevine_dns::zone::{Name, Zone, ZoneSet, metazone_name, serial_gt, served_serial};
 use grapevine_replication::{Stub, deleted_zones, serial_in_views};
 
 /// The distance between the serials of a base zone and of its views. An IXFR query with a view's serial then finds no version of the
@@ -18,7 +18,7 @@ pub(super) struct ViewSerials<'z> {
 
 impl<'z> ViewSerials<'z> {
     pub(super) fn new(zones: &'z ZoneSet) -> ViewSerials<'z> {
-        let deleted = zones.get(&catalog_name()).map_or_default(|catalog| deleted_zones(catalog));
+        let deleted = zones.get(&metazone_name()).map_or_default(|metazone| deleted_zones(metazone));
         ViewSerials { zones, deleted }
     }
 

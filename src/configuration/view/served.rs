@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use grapevine_dns::zone::{Name, Soa, Zone, ZoneSet, catalog_name};
+use grapevine_dns::zone::{Name, Soa, Zone, ZoneSet, metazone_name};
 use grapevine_replication::{Stub, deleted_zones, following_zones};
 
 use super::compose::Composition;
@@ -15,7 +15,7 @@ use crate::dnssec::{SignedVersion, Signer};
 /// The newest zones of all views.
 #[derive(Debug, Default)]
 pub struct ViewZones {
-    catalog: Option<CatalogFacts>,
+    metazone: Option<MetazoneFacts>,
     /// By the origin of the overlay.
     zones: HashMap<Name, ViewZone>,
 }
@@ -26,9 +26,9 @@ struct ViewZone {
     signed: Option<SignedVersion>,
 }
 
-/// The results of a scan of the catalog.
+/// The results of a scan of the metazone.
 #[derive(Debug)]
-struct CatalogFacts {
+struct MetazoneFacts {
     source: Arc<Zone>,
     secondary: BTreeSet<Name>,
     deleted: BTreeMap<Name, Stub>,
@@ -56,22 +56,22 @@ impl ViewZones {
     /// Signs the derived zones. Returns those for clients without a view, and those of each view in the order of `views`.
     pub fn of(&mut self, derived: &Arc<ZoneSet>, views: &Views, signer: &Signer) -> (Arc<ZoneSet>, Vec<ZoneSet>) {
         let signed = signer.signed_zones(derived);
-        let ViewZones { catalog, zones: mut earlier } = std::mem::take(self);
-        let source = derived.get(&catalog_name());
-        let catalog = catalog.filter(|known| source.is_some_and(|source| Arc::ptr_eq(&known.source, source)));
+        let ViewZones { metazone, zones: mut earlier } = std::mem::take(self);
+        let source = derived.get(&metazone_name());
+        let metazone = metazone.filter(|known| source.is_some_and(|source| Arc::ptr_eq(&known.source, source)));
         if views.names().is_empty() && !derived.iter().any(|zone| zone.is_overlay()) {
             return (signed, Vec::new());
         }
-        self.catalog = catalog.or_else(|| Some(CatalogFacts::new(source?, derived)));
+        self.metazone = metazone.or_else(|| Some(MetazoneFacts::new(source?, derived)));
         let base = signed.iter().filter(|zone| !zone.is_overlay());
         let base = Arc::new(ZoneSet::new(base.cloned()));
         let mut sets = Vec::from_iter(views.names().iter().map(|view| ZoneSet::of_view(view.clone(), &base)));
-        let Some(catalog) = &self.catalog else { return (base, sets) };
-        let emptied = catalog.emptied.iter().filter(|overlay| derived.get(overlay.origin()).is_none());
+        let Some(metazone) = &self.metazone else { return (base, sets) };
+        let emptied = metazone.emptied.iter().filter(|overlay| derived.get(overlay.origin()).is_none());
         for overlay in derived.iter().chain(emptied) {
             let Some(position) = overlay.origin().view().and_then(|view| views.position(&view)) else { continue };
             let origin = overlay.origin().without_view();
-            let overlay = &match overlay_obstacle(overlay, derived, views, &catalog.secondary) {
+            let overlay = &match overlay_obstacle(overlay, derived, views, &metazone.secondary) {
                 None => Arc::clone(overlay),
                 // The view has the records of a secondary zone, with a serial that does not fall.
                 Some(ViewRefusal::WholeBase(_)) if derived.get(&origin).is_some_and(|base| !base.is_signed()) => {
@@ -84,10 +84,10 @@ impl ViewZones {
             };
             let signed_base = signer.version(&origin);
             let base = signed_base.as_ref().map(SignedVersion::plain).or(derived.get(&origin));
-            let serial = sum_of_serials(&catalog.deleted, overlay.origin(), [base, derived.get(overlay.origin())]);
+            let serial = sum_of_serials(&metazone.deleted, overlay.origin(), [base, derived.get(overlay.origin())]);
             // A secondary zone has no observations.
             let computes_digest = base.into_iter().chain([overlay]).any(|it| it.has_computed_digest())
-                || catalog.secondary.contains(&origin);
+                || metazone.secondary.contains(&origin);
             let earlier = earlier.remove(overlay.origin());
             let zone = ViewZone::new((base, signed_base.as_ref()), overlay, serial, computes_digest, earlier);
             // A base can return with its keys, but the validators in the view trust those of the overlay.
@@ -132,11 +132,11 @@ impl ViewZone {
     }
 }
 
-impl CatalogFacts {
-    fn new(source: &Arc<Zone>, zones: &ZoneSet) -> CatalogFacts {
+impl MetazoneFacts {
+    fn new(source: &Arc<Zone>, zones: &ZoneSet) -> MetazoneFacts {
         let deleted = deleted_zones(source);
         let emptied =
             deleted.keys().filter(|it| it.has_view()).map(|it| Arc::new(Zone::empty_overlay(it.clone()))).collect();
-        CatalogFacts { source: Arc::clone(source), secondary: following_zones(zones), deleted, emptied }
+        MetazoneFacts { source: Arc::clone(source), secondary: following_zones(zones), deleted, emptied }
     }
 }

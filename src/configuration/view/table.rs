@@ -74,7 +74,7 @@ pub enum ViewRefusal {
         "the serial of {0} would fall from {1}, so its secondaries would keep the old zone; sign with a higher serial"
     )]
     FallingSerial(Name, u32),
-    /// The base zone is the catalog, or belongs to blocking.
+    /// The base zone is the metazone, or belongs to blocking.
     #[error("{0} is an internal zone, so a view cannot change it")]
     InternalBase(Name),
     /// A new overlay would raise the view's serial by half of its range or more.

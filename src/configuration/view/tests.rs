@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use grapevine_dns::master::{ZoneFile, render};
 use grapevine_dns::observation::{AliasObservation, AliasTarget, Observation, replace_observations};
-use grapevine_dns::zone::{Change, Name, Prerequisite, Rdata, Record, RecordType, Soa, Zone, ZoneSet, catalog_name};
+use grapevine_dns::zone::{Change, Name, Prerequisite, Rdata, Record, RecordType, Soa, Zone, ZoneSet, metazone_name};
 use ipnet::IpNet;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
@@ -45,7 +45,7 @@ fn signer(denial: Option<Denial>) -> Signer {
 /// The served zones of the base and of the view.
 fn serve(state: &mut ViewZones, signer: &Signer, base: &Zone, overlay: &Zone) -> [Arc<Zone>; 2] {
     let zones =
-        ZoneSet::new([Zone::new(catalog_name(), Soa::inherited(), 1), base.clone(), overlay.clone()].map(Arc::new));
+        ZoneSet::new([Zone::new(metazone_name(), Soa::inherited(), 1), base.clone(), overlay.clone()].map(Arc::new));
     let (public, views) = state.of(&Arc::new(zones), &Views::new([&view("in", Vec::new())]), signer);
     assert!(public.get(overlay.origin()).is_none());
     [&*public, &views[0]].map(|zones| Arc::clone(zones.get(base.origin()).expect("it is served")))

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use grapevine_configuration::migration::without_list_secret;
 use grapevine_dns::master::record_to_text;
-use grapevine_dns::zone::{Name, Record, RecordType, Zone, ZoneDelta, catalog_name, served_serial};
+use grapevine_dns::zone::{Name, Record, RecordType, Zone, ZoneDelta, metazone_name, served_serial};
 use grapevine_io::host::spawn_blocking;
 use grapevine_io::ports::{HistoryRequest, read_history};
 use grapevine_replication::migration::{remove_former_alias_addresses, without_alias_addresses};
@@ -22,7 +22,7 @@ const STRIDE: usize = 100;
 const MAX_UNPACKED_SHARDS: usize = 2000;
 
 /// The versions with these serials, in the same order. `None` stands for the served one. They have only written records,
-/// and those of the catalog lack its internal ones.
+/// and those of the metazone lack its internal ones.
 pub async fn versions<const N: usize>(
     cluster: &Cluster,
     origin: &Name,
@@ -46,7 +46,7 @@ pub async fn versions<const N: usize>(
                 remove_former_alias_addresses(zone, &cleaned_up, |older_than| page(&history, &origin, older_than).ok());
             }
         }
-        for zone in found.iter_mut().filter(|_| origin == catalog_name()) {
+        for zone in found.iter_mut().filter(|_| origin == metazone_name()) {
             zone.set_hidden(true);
             *zone = zone.disclosed();
         }

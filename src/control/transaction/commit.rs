@@ -7,7 +7,7 @@ use grapevine_configuration::blocking::{BlockingChange, new_policy_zone};
 use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange};
 use grapevine_configuration::system_tables::Irreversible;
 use grapevine_configuration::tables::{ChangedRow, RowChange};
-use grapevine_dns::zone::{Change, Name, ZoneDelta, catalog_name};
+use grapevine_dns::zone::{Change, Name, ZoneDelta, metazone_name};
 use grapevine_io::host::wall_ms;
 use grapevine_node::node::{Applied, Part, Transaction, Wait};
 use grapevine_replication::{EditOrigin, EditSource};
@@ -61,7 +61,7 @@ impl Transactions {
         Ok(self
             .commit(&caller.confirmed(), transaction, wait)
             .await?
-            .into_zone(&catalog_name())
+            .into_zone(&metazone_name())
             .members
             .unwrap_or_default())
     }
@@ -99,13 +99,13 @@ impl Transactions {
             self.settle_before_deletion(&parts).await;
         }
         let before = Arc::clone(&self.cluster.zones.load());
-        let (results, catalog_changes) =
+        let (results, metazone_changes) =
             self.store(caller, transaction, full_wait).await.map_err(|error| error.with_views(&before))?;
         drop(lock);
 
         let deadline = wait.map(|wait| if is_deadline { began } else { Instant::now() } + wait.timeout);
         let (results, (found, later)) = {
-            let effect = self.effect(&before, &parts, &results, dry_run.then_some(&catalog_changes));
+            let effect = self.effect(&before, &parts, &results, dry_run.then_some(&metazone_changes));
             let limit = deadline.map(remaining);
             tokio::join!(self.confirm(&parts, &results, wait.zip(deadline)), async {
                 (self.warnings(&effect), self.follow_up(&effect, limit).await)
@@ -115,7 +115,7 @@ impl Transactions {
         let zones = results.iter().map(|(origin, applied)| Edited::new(origin, applied, dry_run, Some(&members)));
         let mut outcome = ChangedSet::new(zones.collect(), set, dry_run);
         if dry_run && caller.may(Needs::Admin, None) {
-            outcome.rows = planned_rows(&before, &catalog_changes);
+            outcome.rows = planned_rows(&before, &metazone_changes);
         }
         saves.report(self, &mut outcome.zones).await?;
         warnings.extend(found.into_iter().chain(later));
@@ -141,20 +141,20 @@ impl Transactions {
         }
         let (before, trial) =
             (Arc::clone(&self.cluster.zones.load()), Transaction { dry_run: true, ..transaction.clone() });
-        let (results, catalog_changes) =
+        let (results, metazone_changes) =
             self.store(caller, trial, None).await.map_err(|error| error.with_views(&before))?;
         // A retry stores nothing.
         if results.iter().any(|(_, applied)| applied.detail.as_ref().is_some_and(|detail| detail.repeated)) {
             return Ok(());
         }
-        let found = self.warnings(&self.effect(&before, &transaction.parts, &results, Some(&catalog_changes)));
+        let found = self.warnings(&self.effect(&before, &transaction.parts, &results, Some(&metazone_changes)));
         let reasons = shown_to(caller, [known, &found].concat()).filter(|it| it.code.needs_confirmation());
         // An undo may restore what had no effect before, but must not cause a loss unasked.
         let is_loss = |code| matches!(code, WarningCode::Loss | WarningCode::HiddenLocalName);
         caller.confirm(reasons.filter(|it| origin == PartsOrigin::Request || is_loss(it.code)).map(|it| it.text))
     }
 
-    /// Has the node store a planned transaction. Returns the result for each zone, and the changes of the catalog in a dry run.
+    /// Has the node store a planned transaction. Returns the result for each zone, and the changes of the metazone in a dry run.
     async fn store(
         &self,
         caller: &Caller,
@@ -170,7 +170,7 @@ impl Transactions {
             _ => self.submit_guarded(caller, transaction, wait).await?,
         };
         Ok(match applied.detail.as_deref().filter(|detail| !detail.parts.is_empty()) {
-            Some(detail) => (detail.parts.clone(), detail.catalog_changes.clone()),
+            Some(detail) => (detail.parts.clone(), detail.metazone_changes.clone()),
             None => (Vec::from_iter(single.map(|zone| (zone, applied))), Vec::new()),
         })
     }
@@ -202,9 +202,9 @@ fn shown_to(caller: &Caller, warnings: Vec<Diagnostic>) -> impl Iterator<Item = 
         .filter(move |it| it.audience.includes(caller) && seen.insert((it.subject.clone(), it.text.clone())))
 }
 
-/// The rows that these changes of the catalog would write.
+/// The rows that these changes of the metazone would write.
 fn planned_rows(before: &ClusterSnapshot, changes: &[Change]) -> Vec<ChangedRow> {
-    let Some(soa) = before.get(&catalog_name()).map(|catalog| catalog.soa().clone()) else { return Vec::new() };
+    let Some(soa) = before.get(&metazone_name()).map(|metazone| metazone.soa().clone()) else { return Vec::new() };
     let mut delta = ZoneDelta { before: soa.clone(), after: soa, removed: Vec::new(), added: Vec::new() };
     for change in changes {
         match change {

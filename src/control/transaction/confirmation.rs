@@ -8,7 +8,7 @@ use std::time::Duration;
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
 use axum::response::{IntoResponseParts, ResponseParts};
 use futures_util::{StreamExt, stream};
-use grapevine_dns::zone::{Name, catalog_name};
+use grapevine_dns::zone::{Name, metazone_name};
 use grapevine_node::node::{Applied, Command, Detail, NodeStatus, Part, Spread, Wait, WaitFor};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout};
@@ -96,7 +96,7 @@ impl IntoResponseParts for Confirmation {
 }
 
 impl Transactions {
-    /// Waits until members have a zone, or the catalog, as it is on this node.
+    /// Waits until members have a zone, or the metazone, as it is on this node.
     pub async fn await_members(&self, zone: Name, wait: Wait) -> Confirmation {
         let detail = self.await_zone(zone, None, wait).await.unwrap_or_default();
         Confirmation::of(&detail, &*self.members_after(detail.spread).await).unwrap_or_default()
@@ -110,7 +110,7 @@ impl Transactions {
         if is_stale { timeout(STATUS_TIME, self.cluster.status_handle.members()).await.unwrap_or(last) } else { last }
     }
 
-    /// Completes the results for which the node has not waited. The catalog counts for each if the transaction has changed it.
+    /// Completes the results for which the node has not waited. The metazone counts for each if the transaction has changed it.
     pub(super) async fn confirm(
         &self,
         parts: &[Part],
@@ -120,18 +120,18 @@ impl Transactions {
         let has_waited = |(_, it): &(Name, Applied)| it.detail.as_ref().is_some_and(|detail| detail.spread.is_some());
         let Some((wait, deadline)) = wait.filter(|_| !results.iter().all(has_waited)) else { return results.to_vec() };
         let wait = move || Wait { timeout: remaining(deadline), ..wait };
-        let of_catalog = async {
-            let is_changed = parts.iter().any(is_in_catalog) || results.iter().any(|(zone, _)| *zone == catalog_name());
-            if is_changed { self.await_zone(catalog_name(), None, wait()).await } else { None }
+        let of_metazone = async {
+            let is_changed = parts.iter().any(is_in_metazone) || results.iter().any(|(zone, _)| *zone == metazone_name());
+            if is_changed { self.await_zone(metazone_name(), None, wait()).await } else { None }
         };
         let of_zone = |(zone, applied): (Name, Applied)| async move {
             let edit = applied.detail.clone();
-            let waited = if zone == catalog_name() { None } else { self.await_zone(zone.clone(), edit, wait()).await };
+            let waited = if zone == metazone_name() { None } else { self.await_zone(zone.clone(), edit, wait()).await };
             (zone, with_wait(applied, waited.as_deref()))
         };
         let of_zones = stream::iter(results.to_vec()).map(of_zone).buffered(AT_ONCE).collect::<Vec<_>>();
-        let (of_catalog, results) = tokio::join!(of_catalog, of_zones);
-        results.into_iter().map(|(zone, applied)| (zone, with_wait(applied, of_catalog.as_deref()))).collect()
+        let (of_metazone, results) = tokio::join!(of_metazone, of_zones);
+        results.into_iter().map(|(zone, applied)| (zone, with_wait(applied, of_metazone.as_deref()))).collect()
     }
 
     /// The result has no spread if the zone is deleted.
@@ -153,9 +153,9 @@ pub(super) fn remaining(deadline: Instant) -> Duration {
     deadline.saturating_duration_since(Instant::now())
 }
 
-fn is_in_catalog(part: &Part) -> bool {
+fn is_in_metazone(part: &Part) -> bool {
     match part {
-        Part::Config(change) => change.zone() == catalog_name() || change.edits_two_zones(),
+        Part::Config(change) => change.zone() == metazone_name() || change.edits_two_zones(),
         Part::Delete(_) | Part::Notes { .. } | Part::Unmirror(_) => true,
         _ => false,
     }

@@ -6,7 +6,7 @@ use axum::Json;
 use axum::http::StatusCode;
 use grapevine_configuration::tables::ChangedRow;
 use grapevine_dns::master::{rdata_to_text, record_to_text};
-use grapevine_dns::zone::{Change, Name, catalog_name, served_serial};
+use grapevine_dns::zone::{Change, Name, metazone_name, served_serial};
 use grapevine_membership::report::HeldOn;
 use grapevine_node::node::{Applied, Detail, MemberStatus, NodeStatus, Spread};
 use serde::{Deserialize, Serialize};
@@ -28,7 +28,7 @@ pub struct ChangedSet {
     pub repeated: bool,
     /// Whether the request was a dry run.
     pub dry_run: bool,
-    /// The zones with their changes. The cluster's catalog stands for settings and rules.
+    /// The zones with their changes. The metazone stands for settings and rules.
     pub zones: Vec<Edited>,
     /// The rows of the configuration that a dry run would change. Only administrators get them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -184,7 +184,7 @@ impl Edited {
 
     /// Whether the edit changed the cluster's configuration, and not a zone.
     pub fn is_about_cluster(&self) -> bool {
-        self.origin == catalog_name()
+        self.origin == metazone_name()
     }
 
     /// Whether everything that the client waited for has happened.

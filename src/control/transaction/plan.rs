@@ -136,8 +136,8 @@ impl Transactions {
 /// Refuses an operation that would unpack a large blocklist. That can take more memory than the node has.
 pub fn refuse_packed(zones: &ClusterSnapshot, origin: &Name, operation: &str) -> Result<(), ApiError> {
     let kind = zones.kind_of(origin);
-    // The node refuses the catalog with its own message.
-    if kind.allows(ZoneOperation::Unpack) || kind == ZoneKind::Catalog {
+    // The node refuses the metazone with its own message.
+    if kind.allows(ZoneOperation::Unpack) || kind == ZoneKind::Metazone {
         return Ok(());
     }
     let message = format!(

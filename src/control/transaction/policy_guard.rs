@@ -1,7 +1,7 @@
 //! Checks edits of the policy zone for external effects: local files and internal URLs as blocklists, and existing zones that would
 //! become the zone of a group or a list.
 //!
-//! Only an administrator may configure a file. The approval is recorded in the catalog, and a node reads no file
+//! Only an administrator may configure a file. The approval is recorded in the metazone, and a node reads no file
 //! without it. So edits that bypass this check, such as zone files and dynamic updates, cannot configure one either.
 
 use std::collections::BTreeSet;

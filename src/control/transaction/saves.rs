@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
-use grapevine_dns::zone::{Name, catalog_name};
+use grapevine_dns::zone::{Name, metazone_name};
 use grapevine_io::ports::Stopped;
 use grapevine_membership::report::HeldOn;
 use grapevine_node::inquiry::SettleFile;
@@ -49,7 +49,7 @@ impl Saves {
         let Some(Wait { level: WaitFor::All, timeout }) = wait else { return Saves::default() };
         let edits =
             parts.iter().filter(|part| matches!(part, Part::Records { .. } | Part::Declare(_) | Part::Config(_)));
-        let zones = edits.map(Part::zone).filter(|zone| *zone != catalog_name()).map(|zone| (zone, None));
+        let zones = edits.map(Part::zone).filter(|zone| *zone != metazone_name()).map(|zone| (zone, None));
         Saves { zones: zones.collect(), deadline: Some(Instant::now() + timeout) }
     }
 

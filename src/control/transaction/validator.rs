@@ -102,17 +102,17 @@ impl Transactions {
         self.validators.get().into_iter().flatten().filter_map(Weak::upgrade)
     }
 
-    /// A dry run has `catalog_changes`, which it would make.
+    /// A dry run has `metazone_changes`, which it would make.
     pub(super) fn effect<'a>(
         &self,
         before: &'a ClusterSnapshot,
         parts: &'a [Part],
         results: &'a [(Name, Applied)],
-        catalog_changes: Option<&[Change]>,
+        metazone_changes: Option<&[Change]>,
     ) -> Effect<'a> {
         let mut zones = ClusterSnapshot::clone(&self.cluster.zones.load());
-        if let Some(catalog_changes) = catalog_changes {
-            zones = zones.previewing(preview(&zones, parts, results), catalog_changes);
+        if let Some(metazone_changes) = metazone_changes {
+            zones = zones.previewing(preview(&zones, parts, results), metazone_changes);
         }
         let deployed = BTreeSet::from_iter(parts.iter().filter(|it| matches!(it, Part::Declare(_))).map(Part::zone));
         let edits = results.iter().filter_map(|(origin, applied)| {
@@ -121,7 +121,7 @@ impl Transactions {
             let is_deployed = is_created || deployed.contains(origin);
             Some(ZoneEffect { zone: zones.get(origin)?.clone(), changes, displaced, is_created, is_deployed })
         });
-        Effect { parts, before, edits: edits.collect(), zones, dry_run: catalog_changes.is_some() }
+        Effect { parts, before, edits: edits.collect(), zones, dry_run: metazone_changes.is_some() }
     }
 
     pub(super) fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {

@@ -186,12 +186,12 @@ impl Zone {
         self.nsec3.at_or_before(wire).and_then(|name| Some((name, self.get(name.as_wire())?)))
     }
 
-    /// Whether the zone can only be transferred and refuses ordinary queries, as the catalog does (RFC 9432 §7).
+    /// Whether the zone can only be transferred and refuses ordinary queries, as the metazone does (RFC 9432 §7).
     pub fn is_hidden(&self) -> bool {
         self.hidden
     }
 
-    /// Whether a lower-cased wire-form name is at or below `ext` in a hidden zone. The catalog has the cluster's credentials
+    /// Whether a lower-cased wire-form name is at or below `ext` in a hidden zone. The metazone has the cluster's credentials
     /// and settings there. No answer, transfer or report may contain these names.
     pub fn is_internal(&self, wire: &[u8]) -> bool {
         let is_ext = |name: &[u8]| name.strip_prefix(b"\x03ext") == Some(self.origin.as_wire());

@@ -23,14 +23,14 @@ pub struct ZoneSet {
     /// The zones by the hashes of their origins.
     zones: HashTable<Arc<Zone>>,
     /// One bit for each number of labels that an origin has. Suffixes with other numbers of labels are not looked up.
-    /// It is indexed by [`ending`], so that the catalog and reverse zones do not slow down other queries.
+    /// It is indexed by [`ending`], so that the metazone and reverse zones do not slow down other queries.
     lengths: [u128; ENDINGS],
     /// In the set of a view: its name, and the base zones, which apply where it has none of its own.
     view: Option<(ViewName, Arc<ZoneSet>)>,
     may_observe: bool,
     /// Whether the node lacks its cluster's zones or settings, so that any other name could be the cluster's.
     pub is_incomplete: bool,
-    /// The zones that are private according to their files or the node's last run, while the catalog does not know that.
+    /// The zones that are private according to their files or the node's last run, while the metazone does not know that.
     pub remembered_private: Arc<BTreeSet<Name>>,
 }
 

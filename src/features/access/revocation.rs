@@ -1,7 +1,7 @@
 //! Revocations: they apply at once on every reachable member, and the response lists the members that did not confirm
 //! them.
 //!
-//! The catalog edit replicates like any other. But a member applies an edit only after storing it, so each is also
+//! The metazone edit replicates like any other. But a member applies an edit only after storing it, so each is also
 //! notified directly, and then refuses the credential from memory.
 
 use std::collections::BTreeSet;
@@ -33,7 +33,7 @@ const DISK_TIME: Duration = Duration::from_secs(10);
 const CONFIRM_TIME: Duration = Duration::from_secs(3);
 /// How long a member waits for the stored edit. A user with a new scope then never lacks an entry on a healthy node.
 const STORE_TIME: Duration = Duration::from_millis(500);
-/// The pause before a member, or this node's catalog, is checked again.
+/// The pause before a member, or this node's metazone, is checked again.
 const AGAIN: Duration = Duration::from_millis(20);
 /// The pause between two attempts to store logouts.
 const LOGOUT_PAUSE: Duration = Duration::from_secs(5);
@@ -151,7 +151,7 @@ impl AccessFeature {
         }
     }
 
-    /// Asks one member after another to store a revocation. Returns the resulting revocations in that member's catalog.
+    /// Asks one member after another to store a revocation. Returns the resulting revocations in that member's metazone.
     async fn store_elsewhere(&self, removal: Removal, caller: &Caller) -> Option<Revocations> {
         /// Further members would take longer than a client waits.
         const MAX_TRIED: usize = 5;

@@ -9,10 +9,10 @@ use futures_util::future::join_all;
 use grapevine_configuration::cluster_state::ClusterSnapshot;
 use grapevine_control::cluster::jobs::Job;
 use grapevine_control::cluster::{Cluster, CommandFailed};
-use grapevine_dns::zone::{Name, Zone, catalog_name, serial_gt};
+use grapevine_dns::zone::{Name, Zone, metazone_name, serial_gt};
 use grapevine_io::host::wall_ms;
 use grapevine_node::node::{Command, CommandError, Edit};
-use grapevine_replication::{CatalogDraft, EditSource, NoteKind, catalog_notes};
+use grapevine_replication::{MetazoneDraft, EditSource, NoteKind, metazone_notes};
 
 /// The file that `grapevine restore` leaves in the data directory, until the node has completed the restore. It has the time of
 /// the backup, in milliseconds since 1970.
@@ -47,7 +47,7 @@ impl Job for RestoreJob {
     }
 
     async fn run(&self, (): &(), serials: &mut Vec<(Name, u32)>) -> Result<Duration, CommandFailed> {
-        if self.cluster.zones.load().get(&catalog_name()).is_none() {
+        if self.cluster.zones.load().get(&metazone_name()).is_none() {
             return Ok(SOON);
         }
         if serials.is_empty() {
@@ -57,7 +57,7 @@ impl Job for RestoreJob {
             let raises = some.iter().map(|(zone, serial)| self.raise(zone, *serial));
             join_all(raises).await.into_iter().collect::<Result<(), _>>()?;
         }
-        let earlier = catalog_notes(&self.cluster.zones.load(), NoteKind::Restore);
+        let earlier = metazone_notes(&self.cluster.zones.load(), NoteKind::Restore);
         self.cluster.execute(Command::notes(NoteKind::Restore, earlier, vec![wall_ms().to_string()])).await?;
         if let Err(error) = fs::remove_file(&self.file) {
             tracing::warn!(file = %self.file.display(), %error, "each start raises all serials until this file is removed");
@@ -78,8 +78,8 @@ impl RestoreJob {
             return Ok(());
         }
         let source = EditSource::system("serial raised after a restore");
-        let command = match *zone == catalog_name() {
-            true => Command::Configure { edit: CatalogDraft::of_serial(serial), source },
+        let command = match *zone == metazone_name() {
+            true => Command::Configure { edit: MetazoneDraft::of_serial(serial), source },
             false => Command::Edit(Edit { zone: zone.clone(), changes: Vec::new(), serial: Some(serial), source }),
         };
         match self.cluster.execute(command).await {

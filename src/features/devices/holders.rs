@@ -1,5 +1,5 @@
 //! Remembers the device that last had each address which a group or a rule names, so that these still apply to it at another
-//! address after all nodes have restarted. The holders are notes in the catalog: `ADDRESS MAC`.
+//! address after all nodes have restarted. The holders are notes in the metazone: `ADDRESS MAC`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -12,23 +12,23 @@ use grapevine_configuration::policy::{GroupMember, policy_zone};
 use grapevine_control::cluster::CommandFailed;
 use grapevine_control::cluster::jobs::{Job, Owner};
 use grapevine_dns::net::HardwareAddress;
-use grapevine_dns::zone::catalog_name;
+use grapevine_dns::zone::metazone_name;
 use grapevine_io::pace::pause_after;
 use grapevine_node::node::Command;
-use grapevine_replication::{NoteKind, catalog_notes};
+use grapevine_replication::{NoteKind, metazone_notes};
 use tokio::time::Instant;
 
 use super::state::DevicesFeature;
 
 /// The shortest pause between two runs.
 const PAUSE: Duration = Duration::from_secs(1);
-/// The pause after a change. Two devices that use one address in turns must not fill the catalog's log.
+/// The pause after a change. Two devices that use one address in turns must not fill the metazone's log.
 const PAUSE_AFTER_CHANGE: Duration = Duration::from_secs(2);
 
 /// Keeps the notes current when addresses change hands.
 pub(super) struct HolderJob(pub(super) Arc<DevicesFeature>);
 
-/// The addresses that groups, named devices and rules name, with the versions of the catalog and of `rpz` that they are from.
+/// The addresses that groups, named devices and rules name, with the versions of the metazone and of `rpz` that they are from.
 #[derive(Default)]
 pub(super) struct NamedAddresses {
     versions: [Option<[u8; 8]>; 2],
@@ -58,7 +58,7 @@ impl Job for HolderJob {
 
 impl NamedAddresses {
     fn update(&mut self, zones: &ClusterSnapshot) {
-        let versions = [catalog_name(), policy_zone()].map(|origin| zones.get(&origin).map(|zone| zone.version()));
+        let versions = [metazone_name(), policy_zone()].map(|origin| zones.get(&origin).map(|zone| zone.version()));
         if std::mem::replace(&mut self.versions, versions) == versions {
             return;
         }
@@ -78,7 +78,7 @@ impl DevicesFeature {
         let mut named = self.named.lock().await;
         let zones = Arc::clone(&self.cluster.zones.load());
         named.update(&zones);
-        let notes = BTreeSet::from_iter(catalog_notes(&zones, NoteKind::Holder));
+        let notes = BTreeSet::from_iter(metazone_notes(&zones, NoteKind::Holder));
         let noted = BTreeMap::from_iter(notes.iter().filter_map(|note| parse(note)));
         let unlogged = Vec::from_iter(self.unlogged.borrow().iter().filter_map(GroupMember::address));
         let note = |address: &IpAddr| {
@@ -95,7 +95,7 @@ impl DevicesFeature {
 
     /// Learns the noted holders of the addresses that this node has not seen a device at.
     pub(super) fn recall_holders(&self) {
-        let notes = catalog_notes(&self.cluster.zones.load(), NoteKind::Holder);
+        let notes = metazone_notes(&self.cluster.zones.load(), NoteKind::Holder);
         notes.iter().filter_map(|note| parse(note)).for_each(|(address, holder)| self.known.recall(address, holder));
     }
 }

@@ -9,7 +9,7 @@ use grapevine_configuration::cluster_state::EntryChange;
 use grapevine_configuration::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
 use grapevine_configuration::tables::{Kind, RowChange};
 use grapevine_control::api::{ApiError, Caller};
-use grapevine_dns::zone::{Change, Name, catalog_name, served_serial};
+use grapevine_dns::zone::{Change, Name, metazone_name, served_serial};
 use grapevine_node::node::{Command, CommandError, Part, Transaction, Wait, WaitFor};
 use grapevine_replication::{EditSource, EditTerms, signing_plans};
 use tokio::time::sleep;
@@ -184,7 +184,7 @@ impl DnssecFeature {
         }
         // The plan is stored, whether the members confirm it or not.
         let confirmed = |zone| self.cluster.submit(Command::Await { zone, edit: None, wait: SPREAD });
-        join_all([catalog_name(), origin.clone()].map(confirmed)).await;
+        join_all([metazone_name(), origin.clone()].map(confirmed)).await;
         Ok(true)
     }
 }

@@ -8,7 +8,7 @@ use grapevine_configuration::dnssec::{Departure, ParentAnswer, ParentNote, Paren
 use grapevine_dns::text::span;
 use grapevine_dns::zone::{Name, RecordType, Zone, is_wire_occluded};
 use grapevine_node::node::Command;
-use grapevine_replication::{NoteKind, catalog_notes};
+use grapevine_replication::{NoteKind, metazone_notes};
 
 use super::state::{DnssecFeature, now_s};
 
@@ -16,7 +16,7 @@ impl DnssecFeature {
     /// The last known DS records of all zones that are or were signed.
     pub(super) fn parent_notes(&self) -> HashMap<Name, ParentNote> {
         let mut notes = HashMap::<Name, ParentNote>::new();
-        for text in catalog_notes(&self.cluster.zones.load(), NoteKind::Parent) {
+        for text in metazone_notes(&self.cluster.zones.load(), NoteKind::Parent) {
             let Ok(note) = text.parse::<ParentNote>() else { continue };
             let known = notes.remove(&note.origin);
             let joined = ParentNote::joined(known.into_iter().chain([note]));
@@ -69,7 +69,7 @@ impl DnssecFeature {
             return;
         }
         let notes: HashMap<Name, Option<ParentNote>> = notes.into_iter().collect();
-        let mut remove = catalog_notes(&self.cluster.zones.load(), NoteKind::Parent);
+        let mut remove = metazone_notes(&self.cluster.zones.load(), NoteKind::Parent);
         // Entries of a later release stay.
         remove.retain(|text| text.parse().is_ok_and(|note: ParentNote| notes.contains_key(&note.origin)));
         let add = notes.into_values().flatten().map(|note| note.to_string()).collect();

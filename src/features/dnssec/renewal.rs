@@ -14,7 +14,7 @@ use grapevine_control::cluster::jobs::Job;
 use grapevine_control::transaction::{Diagnostic, WarningCode};
 use grapevine_dns::clock::Now;
 use grapevine_dns::rendezvous::choose_member;
-use grapevine_dns::zone::{Name, catalog_name, serial_gt};
+use grapevine_dns::zone::{Name, metazone_name, serial_gt};
 use grapevine_io::host::random;
 use grapevine_node::node::NodeStatus;
 use grapevine_replication::EditSource;
@@ -104,7 +104,7 @@ impl DnssecFeature {
         }
         let is_complete = !node_status.rejoining
             && node_status.missing().next().is_none()
-            && self.cluster.is_served_everywhere(&catalog_name(), &mut Vec::new()).await;
+            && self.cluster.is_served_everywhere(&metazone_name(), &mut Vec::new()).await;
         for plan in plans {
             let Some(observed) = observed.get_mut(&plan.origin) else { continue };
             let situation = Situation {
@@ -239,7 +239,7 @@ pub(crate) struct RenewalJob(pub(crate) Arc<DnssecFeature>);
 #[derive(Clone, Default)]
 pub(crate) struct Renewal {
     observed: HashMap<Name, Observed>,
-    /// The version of the catalog at the last run, and the end of that run.
+    /// The version of the metazone at the last run, and the end of that run.
     seen: Option<(Option<[u8; 8]>, Instant)>,
     pause: Duration,
 }
@@ -265,7 +265,7 @@ impl Job for RenewalJob {
     }
 
     fn has_changed(&self, (): &(), state: &Renewal, zones: &ClusterSnapshot) -> bool {
-        state.seen.is_some_and(|(version, at)| version != catalog_version(zones) && at.elapsed() >= CHECK_EVERY)
+        state.seen.is_some_and(|(version, at)| version != metazone_version(zones) && at.elapsed() >= CHECK_EVERY)
     }
 
     /// One failing zone must not delay the steps of others.
@@ -274,13 +274,13 @@ impl Job for RenewalJob {
     }
 
     async fn run(&self, (): &(), state: &mut Renewal) -> Result<Duration, StepFailed> {
-        let (version, mut failed) = (catalog_version(&self.0.cluster.zones.load()), None);
+        let (version, mut failed) = (metazone_version(&self.0.cluster.zones.load()), None);
         state.pause = self.0.look_after_signed_zones(&mut state.observed, &mut failed).await.max(CHECK_EVERY);
         state.seen = Some((version, Instant::now()));
         failed.map_or(Ok(state.pause), Err)
     }
 }
 
-fn catalog_version(zones: &ClusterSnapshot) -> Option<[u8; 8]> {
-    zones.get(&catalog_name()).map(|catalog| catalog.version())
+fn metazone_version(zones: &ClusterSnapshot) -> Option<[u8; 8]> {
+    zones.get(&metazone_name()).map(|metazone| metazone.version())
 }

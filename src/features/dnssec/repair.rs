@@ -6,7 +6,7 @@ use std::sync::Arc;
 use grapevine_configuration::dnssec::{SigningKeys, SigningPlan};
 use grapevine_configuration::tables::RowChange;
 use grapevine_control::api::{ApiError, Caller};
-use grapevine_dns::zone::{Name, RecordType, Zone, catalog_name, serial_gt, served_serial};
+use grapevine_dns::zone::{Name, RecordType, Zone, metazone_name, serial_gt, served_serial};
 use grapevine_replication::{EditSource, TAKEN_OVER, deleted_zones, signing_plans};
 
 use super::change::SPREAD_TIME;
@@ -25,7 +25,7 @@ impl DnssecFeature {
                     && (!zone.is_signed() || publishes_key_of(zone, &plan))
             });
             let is_of_deleted_zone = || {
-                let stub = zones.get(&catalog_name()).and_then(|catalog| deleted_zones(catalog).remove(&plan.origin));
+                let stub = zones.get(&metazone_name()).and_then(|metazone| deleted_zones(metazone).remove(&plan.origin));
                 stub.is_some_and(|stub| !serial_gt(plan.from_serial, served_serial(stub.serial)))
             };
             if is_pending && !plan.keys.is_empty() && !is_recent(&plan) && !is_of_deleted_zone() {

@@ -1,4 +1,4 @@
-//! Renders history entries for clients. The rows or notes that a change has written to the catalog belong to its entry of a zone.
+//! Renders history entries for clients. The rows or notes that a change has written to the metazone belong to its entry of a zone.
 
 use grapevine_configuration::blocking::changed_rules;
 use grapevine_configuration::cluster_state::ZoneKind;
@@ -7,8 +7,8 @@ use grapevine_configuration::registry::TABLES;
 use grapevine_configuration::tables::Tables;
 use grapevine_control::api::ApiError;
 use grapevine_control::cluster::LogEntry;
-use grapevine_dns::zone::{Record, ZoneDelta, catalog_name};
-use grapevine_replication::{CatalogRows, HistoryEntry, is_note};
+use grapevine_dns::zone::{Record, ZoneDelta, metazone_name};
+use grapevine_replication::{MetazoneRows, HistoryEntry, is_note};
 
 use super::log::log_entry;
 use super::state::HistoryFeature;
@@ -42,7 +42,7 @@ impl HistoryFeature {
                 _ => {}
             }
             let Some(key) = entry.set_key().filter(|_| entry.zone == zone) else { continue };
-            for (_, rows) in self.cluster.entries_of_set(key, Some(&catalog_name())).await? {
+            for (_, rows) in self.cluster.entries_of_set(key, Some(&metazone_name())).await? {
                 rows.delta.iter().for_each(|delta| add_rows(logged, delta, state.tables(), most));
                 logged.rows.extend(small_delta(&rows).into_iter().flat_map(|it| state.tables().changed_rows(it)));
             }
@@ -50,7 +50,7 @@ impl HistoryFeature {
         Ok(logged)
     }
 
-    /// Whether an entry of a zone stands for this entry of the catalog. The former is missing if the zone has arrived in bulk.
+    /// Whether an entry of a zone stands for this entry of the metazone. The former is missing if the zone has arrived in bulk.
     pub(super) async fn is_listed_elsewhere(&self, entry: &HistoryEntry) -> Result<bool, ApiError> {
         let (Some(key), Some(delta)) = (entry.set_key().filter(|_| entry.is_configuration()), &entry.delta) else {
             return Ok(false);

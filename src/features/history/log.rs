@@ -62,7 +62,7 @@ pub(crate) async fn log(
 /// An entry with at most this many records.
 pub(crate) fn log_entry(number: u64, entry: &HistoryEntry, most: usize) -> LogEntry {
     let all = entry.removed + entry.added;
-    // Those of the catalog have hashes and sealed texts, and the note says what they mean.
+    // Those of the metazone have hashes and sealed texts, and the note says what they mean.
     let most = if entry.is_configuration() { 0 } else { most };
     let (changes, count) = match &entry.delta {
         Some(delta) => delta_lines(&entry.zone, delta, most),

@@ -138,7 +138,7 @@ pub struct Dropped {
     pub incarnation: String,
 }
 
-/// One change in the history of any zone. The catalog stands for the cluster's configuration, and has no serials.
+/// One change in the history of any zone. The metazone stands for the cluster's configuration, and has no serials.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ZoneChange {
     /// The zone.

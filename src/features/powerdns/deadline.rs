@@ -86,7 +86,7 @@ impl PowerDnsFeature {
         Ok(outcome_headers(zone, &edited.members.unwrap_or_default().pending, &edited.warnings))
     }
 
-    /// Waits until the other members have a zone, or the catalog, as it is here.
+    /// Waits until the other members have a zone, or the metazone, as it is here.
     pub(super) async fn await_members(&self, zone: Name, deadline: Deadline) -> HeaderMap {
         outcome_headers(&zone, &self.transactions.await_members(zone.clone(), deadline.wait()).await.pending, &[])
     }

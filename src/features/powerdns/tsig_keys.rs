@@ -9,7 +9,7 @@ use grapevine_configuration::cluster_state::EntryChange;
 use grapevine_configuration::tables::RowChange;
 use grapevine_control::api::{ApiError, Caller, read};
 use grapevine_control::transaction::Confirmation;
-use grapevine_dns::zone::{Name, catalog_name};
+use grapevine_dns::zone::{Name, metazone_name};
 use grapevine_io::host::random;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -53,7 +53,7 @@ pub(super) async fn add(
     let key = TsigKey::new(&name.to_string(), &algorithm, &secret).map_err(|error| refusal(error.to_string()))?;
     let described = describe(&key, &secret);
     let parts = vec![EntryChange::AddKeys(vec![key]).into()];
-    let headers = shared.commit(&caller, &catalog_name(), parts, Deadline::start(), None).await?;
+    let headers = shared.commit(&caller, &metazone_name(), parts, Deadline::start(), None).await?;
     Ok((StatusCode::CREATED, headers, Json(described)))
 }
 

@@ -10,7 +10,7 @@ use axum::response::Response;
 use grapevine_configuration::cluster_state::TRANSFER_KEYS;
 use grapevine_control::api::{ApiError, Caller, read};
 use grapevine_dns::master::{Diagnostic, ZoneFile};
-use grapevine_dns::zone::{Name, RecordType, Zone, catalog_name};
+use grapevine_dns::zone::{Name, RecordType, Zone, metazone_name};
 use grapevine_node::node::Part;
 use grapevine_replication::{NO_SERVER, zone_notes};
 use serde::Deserialize;
@@ -226,7 +226,7 @@ pub(crate) async fn delete(
     };
     let deletion = handlers::delete(State(shared.zones.clone()), caller, Path(origin.to_string()));
     let Json(deleted) = deadline.meet("the deletion is not stored", deletion).await?;
-    let mut headers = shared.await_members(catalog_name(), deadline).await;
+    let mut headers = shared.await_members(metazone_name(), deadline).await;
     headers.extend(outcome_headers(&origin, &[], deleted.warning.as_slice()));
     Ok((StatusCode::NO_CONTENT, headers))
 }

@@ -167,7 +167,7 @@ fn named(zones: &[&Name]) -> String {
 mod tests {
     use std::sync::Arc;
 
-    use grapevine_dns::zone::{Rdata, Record, RecordType, Soa, ZoneContent, ZoneSet, catalog_name};
+    use grapevine_dns::zone::{Rdata, Record, RecordType, Soa, ZoneContent, ZoneSet, metazone_name};
 
     use super::*;
 
@@ -190,14 +190,14 @@ mod tests {
             expire: 3600,
             minimum: 0,
         };
-        let mut catalog = ZoneContent::new(catalog_name(), soa.clone());
+        let mut metazone = ZoneContent::new(metazone_name(), soa.clone());
         for (kind, text) in settings {
             let rdata = Rdata::new([&[text.len() as u8], text.as_bytes()].concat());
-            let owner = name(&format!("{kind}.ext.{}", catalog_name()));
-            catalog.add(Record { owner, rtype: RecordType::TXT, ttl: 0, rdata });
+            let owner = name(&format!("{kind}.ext.{}", metazone_name()));
+            metazone.add(Record { owner, rtype: RecordType::TXT, ttl: 0, rdata });
         }
         let zones = ["a.", "b.", "c.", "d."].map(|zone| ZoneContent::new(name(zone), soa.clone()));
-        ZoneSet::new(zones.into_iter().chain([catalog]).map(|content| Arc::new(Zone::from_content(&content)))).into()
+        ZoneSet::new(zones.into_iter().chain([metazone]).map(|content| Arc::new(Zone::from_content(&content)))).into()
     }
 
     fn late(zone: &str, problem: &str) -> MirrorState {

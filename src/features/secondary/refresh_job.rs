@@ -5,7 +5,7 @@
 //! same version do no harm.
 //!
 //! If no primary answers within the SOA's EXPIRE time, all nodes answer with an error. The refreshing node records the
-//! start of the outage in the cluster's catalog, so that the timer continues when another node takes over. While that note
+//! start of the outage in the metazone, so that the timer continues when another node takes over. While that note
 //! exists, the other nodes try too, because only its own route may have failed.
 //!
 //! A member zone that no consumed catalog zone (RFC 9432) lists any more is deleted.

@@ -19,7 +19,7 @@ use grapevine_control::api::api_request::{ApiRequest, post_body};
 use grapevine_control::api::{ApiError, Caller, read};
 use grapevine_control::cluster::source_of;
 use grapevine_control::transaction::{Diagnostic, WarningCode};
-use grapevine_dns::zone::catalog_name;
+use grapevine_dns::zone::metazone_name;
 use grapevine_io::host::wall_ms;
 use grapevine_node::node::{Part, Transaction};
 use serde::{Deserialize, Serialize};
@@ -234,7 +234,7 @@ impl SettingsFeature {
     ) -> Result<Vec<String>, ApiError> {
         let Some(entry) = entry else { return Ok(Vec::new()) };
         let transaction = Transaction { dry_run, ..Transaction::new(vec![Part::from(entry)], source_of(caller)) };
-        Ok(self.transactions.commit(caller, transaction, None).await?.into_zone(&catalog_name()).questions())
+        Ok(self.transactions.commit(caller, transaction, None).await?.into_zone(&metazone_name()).questions())
     }
 
     /// Checks the changes of one setting in a change set, in their order. A loss must be accepted by each that removes something.

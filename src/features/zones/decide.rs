@@ -9,7 +9,7 @@ use grapevine_control::api::api_request::{ApiRequest, post};
 use grapevine_control::api::{ApiCall, ApiError, Caller, NEEDS_CONFIRMATION, parse_origin};
 use grapevine_control::cluster::{Answers, DecisionReport, others};
 use grapevine_control::transaction::ALL_MEMBERS;
-use grapevine_dns::zone::{Name, catalog_name};
+use grapevine_dns::zone::{Name, metazone_name};
 use grapevine_membership::report::Decision;
 use grapevine_node::inquiry::{ApproveFile, DecisionOutcome, ListHeldFiles, RejectFile};
 use grapevine_node::node::{NodeStatus, REQUEST_TIMEOUT};
@@ -41,7 +41,7 @@ pub(crate) async fn approve(
     let mut report = shared.decide(&origin, Decision::Approve, query.0, &caller).await?;
     if before.get(&origin).is_some() && shared.cluster.zones.load().get(&origin).is_none() {
         report.warnings = shared.transactions.finish_deletion(&caller, origin.clone(), &before).await;
-        let members = shared.transactions.await_members(catalog_name(), ALL_MEMBERS).await;
+        let members = shared.transactions.await_members(metazone_name(), ALL_MEMBERS).await;
         report.outcome = format!("the zone is deleted on {}", members.nodes());
     }
     Ok(Json(report))

@@ -12,7 +12,7 @@ use grapevine_control::config::Config;
 use grapevine_control::console_file;
 use grapevine_control::feature::Feature;
 use grapevine_control::transaction::{ALL_MEMBERS, Diagnostic, Effect, FollowUp};
-use grapevine_dns::zone::catalog_name;
+use grapevine_dns::zone::metazone_name;
 use grapevine_io::ports::FilesHandle;
 use grapevine_membership::report::{Decision, HeldFile, NodeDetails, NodeReport};
 use grapevine_node::inquiry::{ApproveFile, ListHeldFiles, RejectFile, ServedZone, SettleFile};
@@ -108,7 +108,7 @@ impl Feature for ZonesFeature {
             let decided = zones.files.decide(&zone, Decision::Approve, may_delete).await.ok();
             // The member that has asked recognises a deletion by the zone's absence.
             if may_delete {
-                zones.transactions.await_members(catalog_name(), ALL_MEMBERS).await;
+                zones.transactions.await_members(metazone_name(), ALL_MEMBERS).await;
             }
             decided
         });

@@ -11,7 +11,7 @@ use grapevine_control::cluster::{STATUS, ZONES};
 use grapevine_dns::master::render;
 use grapevine_dns::net::{allowed_networks, is_public, network};
 use grapevine_dns::text::text_of;
-use grapevine_dns::zone::{Name, catalog_name};
+use grapevine_dns::zone::{Name, metazone_name};
 use grapevine_features::access::RULES;
 use grapevine_features::history::{COMMIT_SET, ChangeSet, DeclareOne, OneChange};
 use grapevine_features::settings::SETTINGS;
@@ -141,7 +141,7 @@ pub(super) fn hidden_names(control: &ControlArgs, plan: &Plan) -> Result<Vec<Str
     let mut found = Vec::new();
     for changes in Vec::from_iter(new.map(placeholder)).chunks(ZONES_AT_ONCE) {
         let request = ChangeSet { changes: changes.to_vec(), dry_run: true, ..ChangeSet::default() };
-        found.extend(control.ask(COMMIT_SET.with(&request))?.into_zone(&catalog_name()).questions());
+        found.extend(control.ask(COMMIT_SET.with(&request))?.into_zone(&metazone_name()).questions());
     }
     Ok(found)
 }

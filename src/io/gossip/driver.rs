@@ -471,8 +471,8 @@ impl Driver {
                 self.published.send_replace(zones);
                 self.has_new_zones = true;
             }
-            Effect::UnstoredCatalog(catalog) => {
-                let revocations = self.zones.load().revoked_in(&catalog);
+            Effect::UnstoredMetazone(metazone) => {
+                let revocations = self.zones.load().revoked_in(&metazone);
                 self.zones.revoke(&revocations);
             }
             Effect::Report { severity, message } => report(severity, &message),

@@ -250,7 +250,7 @@ impl Updates {
         let access = zones.state().decisions().access();
         let view = access.view_for_update(requester, &zone, &changes);
         let unknown = || (Rcode::NOTAUTH, format!("{zone} is not a zone of this server"));
-        let is_internal = matches!(zones.kind_of(&zone), ZoneKind::Catalog | ZoneKind::Overlay);
+        let is_internal = matches!(zones.kind_of(&zone), ZoneKind::Metazone | ZoneKind::Overlay);
         let origin = zone.in_view(view).ok().filter(|_| !is_internal).ok_or_else(unknown)?;
         let base = zones.get(&zone);
         let written = zones

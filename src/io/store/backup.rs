@@ -212,7 +212,7 @@ impl Backup {
         if let Some(alarm) = alarms.into_iter().next() {
             return Err(damaged(alarm));
         }
-        let zones = replica.catalog().origins().filter_map(|(origin, _)| {
+        let zones = replica.metazone().origins().filter_map(|(origin, _)| {
             let zone = replica.serving(origin)?;
             let (serial, records) = (zone.state().soa().serial, zone.snapshot().unpacked_count());
             Some(BackupZone { origin: origin.clone(), serial, records })

@@ -11,7 +11,7 @@
 //! nodes whose content loses repeat their edits.
 
 use grapevine_dns::zone::{Change, Name};
-use grapevine_replication::{ActorId, Author, Batch, CatalogDraft, EditSource, IncarnationId, Staged, VersionVector};
+use grapevine_replication::{ActorId, Author, Batch, MetazoneDraft, EditSource, IncarnationId, Staged, VersionVector};
 
 use super::state::NodeState;
 use super::{Command, Edit, Node, Severity};
@@ -28,8 +28,8 @@ pub(super) fn repeat_edits((zone, changes): (Name, Vec<Change>)) -> Command {
     Command::Edit(Edit { zone, changes, serial: None, source: repetition() })
 }
 
-/// The same for the catalog.
-pub(super) fn repeat_in_catalog(edit: CatalogDraft) -> Command {
+/// The same for the metazone.
+pub(super) fn repeat_in_metazone(edit: MetazoneDraft) -> Command {
     Command::Configure { edit, source: repetition() }
 }
 

@@ -18,7 +18,7 @@ use std::time::Duration;
 use grapevine_dns::zone::{Change, Name, Zone, ZoneSet};
 use grapevine_membership::swim::Membership;
 use grapevine_replication::{
-    Batch, Catalog, EditOrigin, NoteKind, change_catalog_notes, check_content, check_receivable, copy_note,
+    Batch, Metazone, EditOrigin, NoteKind, change_metazone_notes, check_content, check_receivable, copy_note,
 };
 
 use super::outbox::Timer;
@@ -127,10 +127,10 @@ impl Bootstrap {
         self.provisional.get(origin).is_some()
     }
 
-    /// Stops serving files of zones that the catalog lists by now, or lists as deleted.
-    pub(super) fn end_provisional(&mut self, catalog: &Catalog) {
+    /// Stops serving files of zones that the metazone lists by now, or lists as deleted.
+    pub(super) fn end_provisional(&mut self, metazone: &Metazone) {
         if self.is_done {
-            self.keep_provisional(|origin| catalog.of(origin).next().is_none() && catalog.stub(origin).is_none());
+            self.keep_provisional(|origin| metazone.of(origin).next().is_none() && metazone.stub(origin).is_none());
         }
     }
 
@@ -197,24 +197,24 @@ impl NodeState {
     pub(super) fn import_notes(&self, zones: &[Zone]) -> Vec<Change> {
         let Bootstrap { joins, is_founder, .. } = self.bootstrap;
         // Among nodes that discover each other, the founder need not be the one with the files.
-        let is_young = self.replica.catalog().members().next().is_none() && self.config.settings.discover
+        let is_young = self.replica.metazone().members().next().is_none() && self.config.settings.discover
             || !self.replica.notes(NoteKind::Tentative).is_empty();
         let note = format!("{} {}", self.config.name, self.out.now().wall_ms);
-        let tentative = change_catalog_notes(NoteKind::Tentative, &[], &[note]);
+        let tentative = change_metazone_notes(NoteKind::Tentative, &[], &[note]);
         tentative.into_iter().filter(|_| joins && (is_founder || is_young)).chain(self.copy_notes(zones)).collect()
     }
 
     /// The notes that these zones are copies, if this node has started its cluster from files with markers.
     pub(super) fn copy_notes<'z>(&self, zones: impl IntoIterator<Item = &'z Zone>) -> Vec<Change> {
         let is_rebuilt = self.bootstrap.is_founder && self.bootstrap.has_markers;
-        let is_copy = |zone: &&Zone| is_rebuilt && self.replica.catalog().stub(zone.origin()).is_none();
+        let is_copy = |zone: &&Zone| is_rebuilt && self.replica.metazone().stub(zone.origin()).is_none();
         zones.into_iter().filter(is_copy).map(copy_note).collect()
     }
 
     /// The command after which no zone is tentative, if these batches of this node are a user's edit.
     pub(super) fn establish(&self, batches: &[Arc<Batch>]) -> Option<Command> {
         let is_import =
-            |it: &Batch| it.source.origin == EditOrigin::File && it.incarnation == self.replica.catalog_id();
+            |it: &Batch| it.source.origin == EditOrigin::File && it.incarnation == self.replica.metazone_id();
         batches.iter().find(|batch| batch.source.origin != EditOrigin::System && !is_import(batch))?;
         let remove = Some(self.replica.notes(NoteKind::Tentative)).filter(|notes| !notes.is_empty())?;
         Some(Command::notes(NoteKind::Tentative, remove, Vec::new()))
@@ -226,8 +226,8 @@ impl NodeState {
             return false;
         }
         // A zone that the cluster deleted is known too: an old file must not bring it back.
-        let (origin, catalog) = (content.origin(), self.replica.catalog());
-        let (exists, is_deleted) = (catalog.of(origin).next().is_some(), catalog.stub(origin).is_some());
+        let (origin, metazone) = (content.origin(), self.replica.metazone());
+        let (exists, is_deleted) = (metazone.of(origin).next().is_some(), metazone.stub(origin).is_some());
         if is_deleted && !exists {
             let message = format!("zone {origin} was deleted in this cluster, so its file here is not imported");
             self.out.report(Severity::Warn, message);

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use grapevine_configuration::blocking::{ChangeOutcome, ChangeRefused};
 use grapevine_configuration::cluster_state::{ClusterChange, EntryChange};
-use grapevine_dns::zone::{Change, Name, Prerequisite, RecordKey, RecordType, Zone, catalog_name};
+use grapevine_dns::zone::{Change, Name, Prerequisite, RecordKey, RecordType, Zone, metazone_name};
 use grapevine_replication::{
-    CatalogDraft, DropRefused, EditOrigin, EditSource, EditTerms, FileNote, IncarnationId, NoteKind, Rival, Stated,
-    VersionHash, WholeSource, change_catalog_notes,
+    MetazoneDraft, DropRefused, EditOrigin, EditSource, EditTerms, FileNote, IncarnationId, NoteKind, Rival, Stated,
+    VersionHash, WholeSource, change_metazone_notes,
 };
 
 use super::transaction::{Part, Transaction};
@@ -26,7 +26,7 @@ pub enum Command {
     Config(ConfigChange),
     /// Make several changes atomically, also of several zones.
     Commit(Transaction),
-    /// Wait until members have stored a zone, or the catalog, as it is on this node.
+    /// Wait until members have stored a zone, or the metazone, as it is on this node.
     Await {
         /// The zone's origin.
         zone: Name,
@@ -44,7 +44,7 @@ pub enum Command {
     },
     /// Create the zones of this node's files, all or none, when it joins or starts a cluster.
     Import(Vec<Zone>),
-    /// Note the last serial of a deleted zone in the catalog. Only the node itself requests it.
+    /// Note the last serial of a deleted zone in the metazone. Only the node itself requests it.
     Remember {
         /// The zone's origin.
         zone: Name,
@@ -116,11 +116,11 @@ pub enum Command {
     },
     /// Store a note about a file; nothing else changes.
     Note(FileNote),
-    /// Change entries of the catalog that nodes make for themselves: notes, and edits that they have to repeat. The configuration
+    /// Change entries of the metazone that nodes make for themselves: notes, and edits that they have to repeat. The configuration
     /// changes with [`ConfigChange`].
     Configure {
         /// The changes.
-        edit: CatalogDraft,
+        edit: MetazoneDraft,
         /// Where the request comes from.
         source: EditSource,
     },
@@ -133,9 +133,9 @@ impl Command {
         Part::from(change).into_command(source)
     }
 
-    /// A change of the catalog's notes that the node makes by itself.
+    /// A change of the metazone's notes that the node makes by itself.
     pub fn notes(kind: NoteKind, remove: Vec<String>, add: Vec<String>) -> Command {
-        let edit = CatalogDraft::of_entries(change_catalog_notes(kind, &remove, &add));
+        let edit = MetazoneDraft::of_entries(change_metazone_notes(kind, &remove, &add));
         Command::Configure { edit, source: EditSource::new(EditOrigin::System) }
     }
 
@@ -156,13 +156,13 @@ impl Command {
         match self {
             Command::Edit(edit) | Command::Amend(edit) | Command::Direct(DirectEdit { edit, .. }) => edit.zone.clone(),
             Command::Config(config) => config.change.zone(),
-            Command::Commit(transaction) => transaction.parts.first().map_or_else(catalog_name, Part::zone),
+            Command::Commit(transaction) => transaction.parts.first().map_or_else(metazone_name, Part::zone),
             Command::Create { content, .. } => content.origin().clone(),
-            Command::Import(contents) => contents.first().map_or_else(catalog_name, |content| content.origin().clone()),
+            Command::Import(contents) => contents.first().map_or_else(metazone_name, |content| content.origin().clone()),
             Command::Declare(Declare { content, .. }) | Command::Replace { content, .. } => content.origin().clone(),
             Command::FromFile { command, .. } => command.zone(),
             Command::Note(note) => note.zone.clone(),
-            Command::Configure { .. } | Command::Forget { .. } | Command::NewCluster => catalog_name(),
+            Command::Configure { .. } | Command::Forget { .. } | Command::NewCluster => metazone_name(),
             Command::Delete { zone, .. }
             | Command::Await { zone, .. }
             | Command::Drop { zone, .. }
@@ -283,8 +283,8 @@ pub struct Detail {
     pub said: Vec<ChangeOutcome>,
     /// The results of the parts of a transaction, by zone.
     pub parts: Vec<(Name, Applied)>,
-    /// The changes that the dry run of a transaction would make in the catalog. They are not for clients.
-    pub catalog_changes: Vec<Change>,
+    /// The changes that the dry run of a transaction would make in the metazone. They are not for clients.
+    pub metazone_changes: Vec<Change>,
 }
 
 /// The result of a command: the zone as it is now on this node's disk.

@@ -41,12 +41,12 @@ impl NodeState {
         let earlier = self.tables().with_prefix::<DeletedZone>(&format!("{origin} "));
         let outdated = earlier.iter().rev().skip(MAX_GENERATIONS - 1);
         let mut rows: Vec<RowChange> = outdated.map(|row| RowChange::discard::<DeletedZone>(&row.key())).collect();
-        let catalog = self.replica.catalog();
+        let metazone = self.replica.metazone();
         if let Some(zone) = self.replica.serving(origin)
-            && let Some(listed) = catalog.get(zone.state().incarnation())
+            && let Some(listed) = metazone.get(zone.state().incarnation())
         {
             let mut row = DeletedZone::without_edits(origin.clone(), listed.generation);
-            if !zone.snapshot().is_signed() && !catalog.is_mirrored(listed.incarnation) {
+            if !zone.snapshot().is_signed() && !metazone.is_mirrored(listed.incarnation) {
                 let (node, content) = (self.config.name.clone(), content_hash(zone.state().served()));
                 row.incarnation = listed.incarnation.to_string();
                 row.seen = zone.state().version().to_pairs();
@@ -63,7 +63,7 @@ impl NodeState {
     /// The row that records the return of the content that the zone had at its last deletion.
     pub(super) fn restoration(&mut self, content: &Zone, by: Recreation) -> EntryChange {
         let origin = content.origin();
-        let key = self.replica.catalog().stub(origin).map(|stub| DeletedZone::key_of(origin, stub.generation));
+        let key = self.replica.metazone().stub(origin).map(|stub| DeletedZone::key_of(origin, stub.generation));
         let restored = key.and_then(|key| {
             let (mut row, hash) = (self.tables().get::<DeletedZone>(&key)?.value.clone(), content_hash(content));
             if by != Recreation::Undo && row.deletions.iter().all(|it| it.content != hash) {
@@ -131,7 +131,7 @@ impl NodeState {
     pub(super) fn next_missed(&mut self) -> Vec<DeletedZone> {
         let tables = self.tables().clone();
         let is_restored = |DeletedZone { origin, generation, .. }: &DeletedZone| {
-            let listed = self.replica.catalog().get(self.replica.serving(origin)?.state().incarnation())?;
+            let listed = self.replica.metazone().get(self.replica.serving(origin)?.state().incarnation())?;
             let is_undone =
                 |of| tables.get::<DeletedZone>(&DeletedZone::key_of(origin, of)).is_some_and(|it| it.is_restored);
             Some(listed.generation > *generation && (*generation..listed.generation).all(is_undone))

@@ -157,8 +157,8 @@ impl Durability {
         !self.backlog.holds(zone) || !self.under_way.values().any(|set| set.is_about(&Some(zone.clone())))
     }
 
-    /// Whether the disk has refused a write about the catalog or the node itself. Nothing newer is served then.
-    pub(super) fn refuses_catalog(&self) -> bool {
+    /// Whether the disk has refused a write about the metazone or the node itself. Nothing newer is served then.
+    pub(super) fn refuses_metazone(&self) -> bool {
         self.backlog.holds_all()
     }
 

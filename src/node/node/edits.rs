@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use grapevine_configuration::blocking::{BlockingReader, ChangeOutcome};
-use grapevine_dns::zone::{Name, catalog_name};
+use grapevine_dns::zone::{Name, metazone_name};
 use grapevine_membership::report::WriteFailure;
 use grapevine_replication::{Batch, Changed, EditError, FileNote, StageError, Staged, Stated, Write};
 
@@ -211,7 +211,7 @@ impl Edits {
 
     /// Answers commands that are executed. Those that changed something made the batches, in the same order.
     fn answer_all(&mut self, state: &mut NodeState, waiters: Vec<Waiter>, batches: Vec<Arc<Batch>>) {
-        // New zones share one batch of the catalog.
+        // New zones share one batch of the metazone.
         let mut batches = batches.into_iter().cycle();
         for Waiter { ticket, zone, changed } in waiters {
             let batch = if changed { batches.next() } else { None };
@@ -244,7 +244,7 @@ impl Edits {
 
     /// Refuses a command at once, or acknowledges one that concerns the list of zones.
     fn done(&mut self, state: &mut NodeState, ticket: Option<Ticket>, result: Result<Applied, CommandError>) {
-        self.done_in(state, ticket, &catalog_name(), result);
+        self.done_in(state, ticket, &metazone_name(), result);
     }
 
     /// Answers a command for a zone. A change is acknowledged once it is served, a refusal at once.
@@ -275,7 +275,7 @@ impl Edits {
 /// The answer for a zone as it is now. A zone that was just deleted has its last serial and no version.
 fn applied(state: &NodeState, zone: &Name, changed: bool) -> Applied {
     let current = state.replica.serving(zone).map(|zone| zone.state());
-    let last = state.replica.catalog().stub(zone).map_or(0, |stub| stub.serial);
+    let last = state.replica.metazone().stub(zone).map_or(0, |stub| stub.serial);
     Applied {
         serial: current.map_or(last, |current| current.serial()),
         version: current.map_or([0; 8], |current| current.version().hash()),
@@ -294,7 +294,7 @@ fn detailed(state: &NodeState, zone: &Name, changed: bool, detail: Detail) -> Ap
 /// Why a stored edit is missing from the zone: another node deleted the zone, or created it anew, while the edit
 /// was on its way to disk.
 fn lost_meanwhile(state: &NodeState, batch: &Batch) -> Option<CommandError> {
-    if batch.zone == catalog_name() {
+    if batch.zone == metazone_name() {
         return None;
     }
     match state.replica.serving(&batch.zone) {

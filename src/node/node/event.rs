@@ -221,8 +221,8 @@ pub enum Effect {
     },
     /// Serve these zones from now on.
     Publish(Arc<ZoneSet>),
-    /// The newest catalog, which is not served because the disk refuses it. Its revocations apply anyway.
-    UnstoredCatalog(Arc<Zone>),
+    /// The newest metazone, which is not served because the disk refuses it. Its revocations apply anyway.
+    UnstoredMetazone(Arc<Zone>),
     /// A command is finished.
     Done {
         /// Which command.

@@ -96,7 +96,7 @@ impl Node {
         self.state.swim.read(|swim| swim.events().cloned().collect())
     }
 
-    /// Whether the served incarnation of a zone is a primary zone. If the catalog lists several, it does not show that.
+    /// Whether the served incarnation of a zone is a primary zone. If the metazone lists several, it does not show that.
     pub fn is_primary(&self, zone: &Name) -> bool {
         self.replica().serving(zone).is_some() && !self.replica().is_whole(zone)
     }
@@ -119,7 +119,7 @@ impl Node {
     /// Everything that a user has to settle, by zone.
     pub fn conflicts(&self) -> Vec<ZoneConflicts> {
         let mut found = Vec::new();
-        for (origin, _) in self.replica().catalog().origins() {
+        for (origin, _) in self.replica().metazone().origins() {
             let Some(serving) = self.replica().serving(origin) else { continue };
             let (mut incarnations, id) = (self.incarnations(origin), serving.state().incarnation());
             let conflicts = ZoneConflicts {
@@ -139,7 +139,7 @@ impl Node {
     }
 
     fn incarnations(&self, origin: &Name) -> Vec<Incarnation> {
-        let listed = self.replica().catalog().of(origin);
+        let listed = self.replica().metazone().of(origin);
         let incarnation = |id, generation| Incarnation {
             id,
             generation,

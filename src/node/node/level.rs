@@ -1,6 +1,6 @@
 //! Follows the cluster level, and keeps the nodes below it out. `docs/internals/membership.md` has the design.
 //!
-//! The level is a row in the catalog, so it replicates and survives restarts.
+//! The level is a row in the metazone, so it replicates and survives restarts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -21,7 +21,7 @@ const MAX_WARNINGS: usize = 10;
 /// This node's view of the cluster level.
 #[derive(Debug)]
 pub(super) struct Levels {
-    /// The level in the catalog.
+    /// The level in the metazone.
     pub(super) stored: u8,
     /// Whether this node has had a peer. Until then it stores no level, so that it can join a cluster of a lower one.
     pub(super) has_had_peer: bool,
@@ -52,7 +52,7 @@ impl NodeState {
         if self.bootstrap.is_done() && !self.levels.has_had_peer { LEVEL } else { self.levels.stored }
     }
 
-    /// Applies the level in the catalog, if it has risen.
+    /// Applies the level in the metazone, if it has risen.
     pub(super) fn follow_level(&mut self) {
         let known = self.levels.stored;
         if known < LEVEL

@@ -12,7 +12,7 @@ use grapevine_membership::report::WriteFailure;
 use grapevine_membership::swim::{Identity, MemberEventKind, Output};
 use grapevine_replication::{Changed, Replica, StoredState, Write};
 
-use super::authorship::{repeat_edits, repeat_in_catalog};
+use super::authorship::{repeat_edits, repeat_in_metazone};
 use super::bootstrap::CHECK_PERIOD;
 use super::edits::Edits;
 use super::inquiries::Inquiries;
@@ -46,8 +46,8 @@ pub struct Node {
     withdrawing: Vec<Name>,
     /// The inputs of the last review of the level.
     level_input: (bool, bool, u64, usize),
-    /// The version of the catalog in the last [`Effect::UnstoredCatalog`].
-    unstored_catalog: Option<[u8; 8]>,
+    /// The version of the metazone in the last [`Effect::UnstoredMetazone`].
+    unstored_metazone: Option<[u8; 8]>,
 }
 
 impl Node {
@@ -65,7 +65,7 @@ impl Node {
             is_started: false,
             withdrawing: Vec::new(),
             level_input: Default::default(),
-            unstored_catalog: None,
+            unstored_metazone: None,
         }
     }
 
@@ -98,7 +98,7 @@ impl Node {
         self.review_readiness();
         self.review_level_if_changed();
         self.sync.announce_soon(&mut self.state);
-        self.report_unstored_catalog();
+        self.report_unstored_metazone();
         let mut effects = self.state.out.take();
         self.state.swim.route(&mut effects, now);
         effects
@@ -169,14 +169,14 @@ impl Node {
         }
     }
 
-    /// A revocation must not wait for a disk that refuses the catalog.
-    fn report_unstored_catalog(&mut self) {
-        if !self.state.durability.refuses_catalog() {
+    /// A revocation must not wait for a disk that refuses the metazone.
+    fn report_unstored_metazone(&mut self) {
+        if !self.state.durability.refuses_metazone() {
             return;
         }
-        let catalog = self.state.replica.catalog_snapshot();
-        if self.unstored_catalog.replace(catalog.version()) != Some(catalog.version()) {
-            self.state.out.push(Effect::UnstoredCatalog(Arc::clone(catalog)));
+        let metazone = self.state.replica.metazone_snapshot();
+        if self.unstored_metazone.replace(metazone.version()) != Some(metazone.version()) {
+            self.state.out.push(Effect::UnstoredMetazone(Arc::clone(metazone)));
         }
     }
 
@@ -284,7 +284,7 @@ impl Node {
         self.sync.push(state, changed.news, from);
         let lost = changed.lost.into_iter().map(repeat_edits);
         for command in
-            established.into_iter().chain(lost).chain(changed.lost_in_catalog.into_iter().map(repeat_in_catalog))
+            established.into_iter().chain(lost).chain(changed.lost_in_metazone.into_iter().map(repeat_in_metazone))
         {
             self.edits.enqueue(state, None, command);
         }
@@ -486,7 +486,7 @@ impl Node {
         let pending: Vec<Zone> = state.bootstrap.provisional().map(|zone| Zone::clone(zone)).collect();
         if !pending.is_empty() {
             state.out.arm(CHECK_PERIOD, Timer::Bootstrap);
-            if !self.edits.has_import() && !state.replica.is_catalog_staged() {
+            if !self.edits.has_import() && !state.replica.is_metazone_staged() {
                 self.edits.enqueue(state, None, Command::Import(pending));
             }
         }

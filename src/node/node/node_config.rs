@@ -30,6 +30,6 @@ pub struct NodeConfig {
     pub waiting_bytes: usize,
     /// The most bytes that the history takes. Of a change that would exceed it alone, only the counts are kept.
     pub history_bytes: u64,
-    /// Opens and seals what the cluster keeps secret in its catalog.
+    /// Opens and seals what the cluster keeps secret in its metazone.
     pub sealer: Arc<KeySealer>,
 }

@@ -8,7 +8,7 @@ use grapevine_configuration::migration::{
 };
 use grapevine_configuration::policy::{imported_zone, policy_zone};
 use grapevine_configuration::system_tables::CONVERSION_LEVEL;
-use grapevine_dns::zone::{Change, Name, Zone, catalog_name};
+use grapevine_dns::zone::{Change, Name, Zone, metazone_name};
 use grapevine_replication::{ClientRequest, EditOrigin, EditSource};
 
 use super::state::NodeState;
@@ -17,7 +17,7 @@ use super::{Command, CommandError, Declare, DirectEdit, Edit, Node, Part, Transa
 /// The versions that were last searched for old forms.
 #[derive(Debug, Default)]
 pub(super) struct ScannedVersions {
-    /// Those of the catalog, of `rpz` and of `imported`.
+    /// Those of the metazone, of `rpz` and of `imported`.
     last: [Option<[u8; 8]>; 3],
     /// One of `imported` without names to convert. That zone can be large.
     without_names: Option<[u8; 8]>,
@@ -28,8 +28,8 @@ impl Node {
     /// removal of a record applies only as long as the zone's log has it.
     pub(super) fn convert_old_forms(&mut self) {
         let state = &self.state;
-        let version = |origin: Name| Some(state.replica.serving_or_catalog(&origin)?.snapshot().version());
-        let versions = [catalog_name(), policy_zone(), imported_zone()].map(version);
+        let version = |origin: Name| Some(state.replica.serving_or_metazone(&origin)?.snapshot().version());
+        let versions = [metazone_name(), policy_zone(), imported_zone()].map(version);
         let may_convert = state.level() >= CONVERSION_LEVEL;
         if versions == self.scanned.last
             || versions[1..] == [None, None]
@@ -43,10 +43,10 @@ impl Node {
         self.scanned.last = versions;
         let (state, mut conversions) = (&mut self.state, Vec::new());
         let tables = state.tables().clone();
-        let (catalog, wall_ms) = (state.replica.catalog_zone(), state.out.now().wall_ms);
+        let (metazone, wall_ms) = (state.replica.metazone_zone(), state.out.now().wall_ms);
         let mut zones =
             [policy_zone(), imported_zone()].into_iter().filter_map(|origin| state.replica.serving(&origin));
-        if let Some((rows, source)) = zones.find_map(|zone| late_removals(zone, catalog, &tables, wall_ms)) {
+        if let Some((rows, source)) = zones.find_map(|zone| late_removals(zone, metazone, &tables, wall_ms)) {
             // The other edits and the conversion of late additions follow in the next versions.
             let transaction = Transaction::new(vec![EntryChange::Rows(rows).into()], source);
             return self.edits.enqueue(state, None, Command::Commit(transaction));

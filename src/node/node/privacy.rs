@@ -1,6 +1,6 @@
-//! Makes zones private that are known to be so from outside the catalog: by their text, or by the record of the node's last run.
+//! Makes zones private that are known to be so from outside the metazone: by their text, or by the record of the node's last run.
 //!
-//! The catalog lacks their rows after the loss of a store, after the restore of an older backup, and in another cluster. Until the
+//! The metazone lacks their rows after the loss of a store, after the restore of an older backup, and in another cluster. Until the
 //! rows are stored, the node publishes these names with its zones.
 
 use std::collections::BTreeSet;

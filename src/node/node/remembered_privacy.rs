@@ -1,4 +1,4 @@
-//! The private zones that a node knows from outside the catalog. `privacy.rs` stores their rows.
+//! The private zones that a node knows from outside the metazone. `privacy.rs` stores their rows.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -18,13 +18,13 @@ use super::edits::Edits;
 use super::state::NodeState;
 use super::{Command, Part, Transaction};
 
-/// How long after a merge the logs are searched. The catalog and the zone `rpz` arrive separately, and a repair can fail.
+/// How long after a merge the logs are searched. The metazone and the zone `rpz` arrive separately, and a repair can fail.
 const SEARCH_TIME: Duration = Duration::from_secs(10);
 
 /// The search for such changes.
 #[derive(Debug, Default)]
 pub(super) struct Renames {
-    /// The number of merges in the catalog and in the zone `rpz`, when they were last counted.
+    /// The number of merges in the metazone and in the zone `rpz`, when they were last counted.
     merges: Option<u64>,
     until: Duration,
 }
@@ -38,7 +38,7 @@ struct Rename<'r> {
     batch: &'r Batch,
 }
 
-/// The log of the catalog or of the zone `rpz`, with its renames, the oldest first.
+/// The log of the metazone or of the zone `rpz`, with its renames, the oldest first.
 struct Search<'r> {
     zone: &'r ZoneReplica,
     renames: Vec<Rename<'r>>,
@@ -68,12 +68,12 @@ impl Renames {
 }
 
 fn zones_of(state: &NodeState) -> Option<[&ZoneReplica; 2]> {
-    Some([state.replica.catalog_zone(), state.replica.serving(&policy_zone())?])
+    Some([state.replica.metazone_zone(), state.replica.serving(&policy_zone())?])
 }
 
-fn late_changes([catalog, policy]: [&ZoneReplica; 2], blocking: &Blocking, tables: &Tables) -> LateChanges {
+fn late_changes([metazone, policy]: [&ZoneReplica; 2], blocking: &Blocking, tables: &Tables) -> LateChanges {
     let mut renames = [Vec::new(), Vec::new()];
-    for batch in catalog.newest_batches() {
+    for batch in metazone.newest_batches() {
         // A rename counts once both of its edits have arrived.
         let Some(of_rules) = batch.source.request.as_ref().and_then(|it| policy.requested(it)) else { continue };
         let new_names = names_in(batch.adds.iter(), tables);
@@ -94,13 +94,13 @@ fn late_changes([catalog, policy]: [&ZoneReplica; 2], blocking: &Blocking, table
     );
     let (mut names, mut late) = (named.clone(), LateChanges::default());
     let renamed = renames[0].iter().filter(|it| it.new_name.is_some()).flat_map(|it| &it.addresses);
-    for (address, name) in lost_names(catalog, renamed.filter(|it| !named.contains_key(it)).collect(), tables) {
+    for (address, name) in lost_names(metazone, renamed.filter(|it| !named.contains_key(it)).collect(), tables) {
         if named.values().all(|other| *other != name) {
             names.insert(address.clone(), name.clone());
             late.added.push(Reference { holder: Holder::Address(address), client: GroupMember::Device(name) });
         }
     }
-    for (zone, mut renames) in [catalog, policy].into_iter().zip(renames).filter(|(_, it)| !it.is_empty()) {
+    for (zone, mut renames) in [metazone, policy].into_iter().zip(renames).filter(|(_, it)| !it.is_empty()) {
         renames.reverse();
         Search { zone, renames, tables, names: &names }.add_to(&mut late);
     }
@@ -114,15 +114,15 @@ fn late_changes([catalog, policy]: [&ZoneReplica; 2], blocking: &Blocking, table
     late
 }
 
-/// The device name of each address in these records of the catalog.
+/// The device name of each address in these records of the metazone.
 fn names_in<'r>(records: impl Iterator<Item = &'r RecordKey>, tables: &Tables) -> BTreeMap<GroupMember, String> {
     records.filter_map(|key| tables.element_in::<Device, _>(key)).map(|(name, address)| (address, name)).collect()
 }
 
 /// The latest names of the nameless addresses for which all sides ended with a name. Each side has then removed that of another.
-fn lost_names(catalog: &ZoneReplica, nameless: BTreeSet<&GroupMember>, tables: &Tables) -> Vec<(GroupMember, String)> {
+fn lost_names(metazone: &ZoneReplica, nameless: BTreeSet<&GroupMember>, tables: &Tables) -> Vec<(GroupMember, String)> {
     let mut last_edits = BTreeMap::<GroupMember, Vec<(&Batch, Option<String>)>>::new();
-    for batch in catalog.newest_batches().take_while(|_| !nameless.is_empty()) {
+    for batch in metazone.newest_batches().take_while(|_| !nameless.is_empty()) {
         let added = names_in(batch.adds.iter(), tables);
         let edited = names_in(batch.named_records(), tables).into_keys();
         for address in edited.filter(|it| nameless.contains(it)) {

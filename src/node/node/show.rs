@@ -127,7 +127,7 @@ impl Node {
         let mut zones: Vec<ZoneStatus> =
             self.state.bootstrap.provisional().map(|zone| provisional_status(zone, live)).collect();
         if self.state.bootstrap.is_done() {
-            let origins = self.state.replica.catalog().origins();
+            let origins = self.state.replica.metazone().origins();
             let here = origins
                 .filter_map(|(origin, listed)| Some((origin, self.state.replica.current(origin)?, listed.count())));
             zones.extend(here.map(|(origin, zone, count)| self.zone(origin, zone, count - 1, live, now)));
@@ -172,7 +172,7 @@ impl Node {
             quarantined: zone.quarantined(),
             ambiguous: zone.ambiguous(),
             signed: zone.snapshot().is_signed(),
-            mirrored: self.state.replica.catalog().is_mirrored(state.incarnation()),
+            mirrored: self.state.replica.metazone().is_mirrored(state.incarnation()),
             private: false,
             provisional: false,
             // An overlay has no EXPIRE of its own.

@@ -287,7 +287,7 @@ impl NodeState {
 
     /// Serves the replica's zones as soon as they are on disk.
     pub(super) fn publish(&mut self) {
-        self.bootstrap.end_provisional(self.replica.catalog());
+        self.bootstrap.end_provisional(self.replica.metazone());
         self.follow_privacy();
         self.recent_roots.note(self.replica.root(), self.replica.last_change());
         self.durability.publish(self.snapshot(), &mut self.out);
@@ -300,7 +300,7 @@ impl NodeState {
 
     /// Whether a change of this incarnation by another member can be accepted now.
     pub(super) fn accepts(&self, incarnation: IncarnationId) -> bool {
-        let listed = || self.replica.catalog().get(incarnation).map(|member| &member.origin);
+        let listed = || self.replica.metazone().get(incarnation).map(|member| &member.origin);
         let zone = self.replica.get(incarnation).map(|zone| zone.state().zone()).or_else(listed);
         zone.map_or(!self.durability.is_full(), |zone| self.durability.accepts(zone))
     }

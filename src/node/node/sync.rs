@@ -166,7 +166,7 @@ impl Synchronisation {
         let has_founded = gossip.initialised && !state.bootstrap.is_done();
         // A new member imports its files just after the first comparison.
         let is_new = state.membership.roster().get(from).is_some_and(|it| now < it.since + ANTI_ENTROPY);
-        let lacks_zone = || state.replica.catalog().members().any(|it| state.replica.get(it.incarnation).is_none());
+        let lacks_zone = || state.replica.metazone().members().any(|it| state.replica.get(it.incarnation).is_none());
         let is_due = !is_behind && (!recently || is_new && lacks_zone());
         // With `ask`, equal roots mean nothing: the member sends its root before it serves the new edits.
         if gossip.ask || has_founded || is_due && gossip.root != state.replica.root() {

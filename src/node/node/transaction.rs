@@ -3,7 +3,7 @@
 use grapevine_configuration::blocking::BlockingChange;
 use grapevine_configuration::cluster_state::{ClusterChange, EntryChange};
 use grapevine_configuration::update::ZoneUpdate;
-use grapevine_dns::zone::{Change, Name, RecordType, Zone, catalog_name};
+use grapevine_dns::zone::{Change, Name, RecordType, Zone, metazone_name};
 use grapevine_replication::{EditSource, EditTerms, WholeSource, ZoneNote};
 
 use super::command::{Command, ConfigChange, Declare, DirectEdit, Edit};
@@ -146,7 +146,7 @@ impl Part {
                 content.origin().clone()
             }
             Part::Config(change) => change.zone(),
-            Part::Notes { .. } | Part::Unmirror(_) => catalog_name(),
+            Part::Notes { .. } | Part::Unmirror(_) => metazone_name(),
         }
     }
 }

@@ -28,16 +28,16 @@ pub(super) struct TableUpkeep {
 }
 
 impl NodeState {
-    /// The tables in the newest version of the catalog.
+    /// The tables in the newest version of the metazone.
     pub(super) fn tables(&mut self) -> &Tables {
-        self.tables.advance(Some(self.replica.catalog_snapshot()));
+        self.tables.advance(Some(self.replica.metazone_snapshot()));
         &self.tables
     }
 
     /// The same as a copy, for callers that cannot change the node.
     pub(super) fn newest_tables(&self) -> Tables {
         let mut tables = self.tables.clone();
-        tables.advance(Some(self.replica.catalog_snapshot()));
+        tables.advance(Some(self.replica.metazone_snapshot()));
         tables
     }
 

@@ -352,7 +352,7 @@ pub(super) enum Response {
         served: Digest,
         /// Whether the answering node has synced with the cluster or started it.
         initialised: bool,
-        /// The responder's zones, the catalog first.
+        /// The responder's zones, the metazone first.
         zones: Vec<Summary>,
         /// The incarnations among them that it does not serve as it holds them.
         unserved: Vec<IncarnationId>,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use grapevine_dns::zone::{Name, PrivateZones, Zone, ZoneSet, catalog_name, serial_gt};
+use grapevine_dns::zone::{Name, PrivateZones, Zone, ZoneSet, metazone_name, serial_gt};
 use grapevine_replication::is_deleted;
 
 use super::declared::drift;
@@ -41,7 +41,7 @@ impl WorkingCopy {
             !before.get(zone.origin()).is_some_and(|old| Arc::ptr_eq(old, zone) || is_observed(old, zone))
         };
         let news = replicated_zones(&self.zones).filter(is_news);
-        let has_new_settings = self.zones.get(&catalog_name()).is_some_and(|catalog| is_news(&catalog));
+        let has_new_settings = self.zones.get(&metazone_name()).is_some_and(|metazone| is_news(&metazone));
         let is_concerned =
             |origin: &Name| has_new_settings || self.zones.get(origin).is_some_and(|zone| is_news(&zone));
         let refused = self.files.iter().filter(|(origin, file)| file.may_be_refused() && is_concerned(origin));

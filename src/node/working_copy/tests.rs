@@ -4,7 +4,7 @@ use std::assert_matches;
 use std::sync::Arc;
 use std::time::Duration;
 
-use grapevine_dns::zone::{Change, Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneSet, catalog_name};
+use grapevine_dns::zone::{Change, Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneSet, metazone_name};
 use grapevine_membership::report::Decision;
 use grapevine_replication::{FoundVersion, stub_owner};
 
@@ -49,14 +49,14 @@ fn read(saved: SavedText) -> FileEvent {
     FileEvent::Read(Box::new(saved))
 }
 
-/// The catalog with records at these names.
-fn catalog(owners: &[Name]) -> Zone {
-    let mut catalog = ZoneContent::new(catalog_name(), zone(1, &[]).soa().clone());
-    for owner in [&catalog_name()].into_iter().chain(owners) {
+/// The metazone with records at these names.
+fn metazone(owners: &[Name]) -> Zone {
+    let mut metazone = ZoneContent::new(metazone_name(), zone(1, &[]).soa().clone());
+    for owner in [&metazone_name()].into_iter().chain(owners) {
         let (owner, rdata) = (owner.clone(), Rdata::new([0u8].as_slice()));
-        catalog.add(Record { owner, rtype: RecordType::NS, ttl: 0, rdata });
+        metazone.add(Record { owner, rtype: RecordType::NS, ttl: 0, rdata });
     }
-    catalog.into()
+    metazone.into()
 }
 
 /// A working copy whose file equals the served zone.
@@ -75,14 +75,14 @@ impl Scene {
     }
 
     fn publish(&mut self, served: &Zone) -> Vec<FileEffect> {
-        let zones = [Arc::new(served.clone()), Arc::new(catalog(&[]))];
+        let zones = [Arc::new(served.clone()), Arc::new(metazone(&[]))];
         let effects = self.copy.publish(Arc::new(ZoneSet::new(zones)), NOW);
         effects.into_iter().flat_map(|(_, effects)| effects).collect()
     }
 
     /// The zone is deleted.
     fn publish_without_zone(&mut self) {
-        self.copy.publish(Arc::new(ZoneSet::new([Arc::new(catalog(&[stub_owner(&origin())]))])), NOW);
+        self.copy.publish(Arc::new(ZoneSet::new([Arc::new(metazone(&[stub_owner(&origin())]))])), NOW);
     }
 
     fn written(&mut self, served: &Zone) {

@@ -3,7 +3,7 @@
 use grapevine_dns::master::Marker;
 use grapevine_dns::zone::{RecordType, Zone, served_serial};
 
-/// Whether a zone is replicated and has a file on every node. Provisional zones and the catalog are not.
+/// Whether a zone is replicated and has a file on every node. Provisional zones and the metazone are not.
 pub fn is_replicated(zone: &Zone) -> bool {
     zone.version() != [0; 8] && !zone.is_hidden()
 }

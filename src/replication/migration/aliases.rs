@@ -1,4 +1,4 @@
-//! Aliases as releases before 0.2.0 can have stored them: A and AAAA records in the zone, listed by a note in the catalog.
+//! Aliases as releases before 0.2.0 can have stored them: A and AAAA records in the zone, listed by a note in the metazone.
 //!
 //! A node converts them into observations when it starts. They are not written records, so they are removed from each version that
 //! users see, also from those in the history.
@@ -13,7 +13,7 @@ use grapevine_dns::zone::{
     Change, Name, Record, RecordKey, RecordType, RrsetBuf, Zone, ZoneSet, address_in, address_record,
 };
 
-use crate::{Cause, ChangeKind, HistoryEntry, HistoryPage, NoteKind, catalog_notes, catalog_notes_of, following_zones};
+use crate::{Cause, ChangeKind, HistoryEntry, HistoryPage, NoteKind, metazone_notes, metazone_notes_of, following_zones};
 
 /// The addresses of one alias: `ZONE OWNER TARGET STATE ADDRESS…`.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -55,7 +55,7 @@ pub fn alias_conversions(
     is_wanted: impl Fn(&AliasNote) -> bool,
 ) -> BTreeMap<Name, (Vec<Change>, Vec<String>)> {
     let (mut conversions, mut following) = (BTreeMap::<Name, (Vec<Change>, Vec<String>)>::new(), None);
-    for text in catalog_notes(zones, NoteKind::Alias) {
+    for text in metazone_notes(zones, NoteKind::Alias) {
         let Some(AliasNote { zone, owner, target, state, addresses }) = text.parse().ok().filter(&is_wanted) else {
             continue;
         };
@@ -79,7 +79,7 @@ pub fn alias_conversions(
 /// A zone without the address records that the notes list.
 pub fn without_alias_addresses(zones: &ZoneSet, zone: &Arc<Zone>) -> Arc<Zone> {
     let texts = if zone.has_aliases() {
-        catalog_notes_of(zones, NoteKind::Alias, |it| it == zone.origin())
+        metazone_notes_of(zones, NoteKind::Alias, |it| it == zone.origin())
     } else {
         Vec::new()
     };

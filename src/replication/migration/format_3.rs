@@ -21,7 +21,7 @@ use serde::Deserialize;
 
 use crate::{
     Authorship, Batch, Cause, Dot, EditSource, HistoryEntry, Hlc, IncarnationId, SavedZone, StoredState,
-    catalog_genesis, convert_chunk,
+    metazone_genesis, convert_chunk,
 };
 
 /// The converted content of a store, with what the conversion of its history needs.
@@ -33,7 +33,7 @@ pub struct Converted {
     pub removed: BTreeSet<Name>,
     /// The serial under which its author served each batch of the journal.
     serials: BTreeMap<(IncarnationId, Dot), u64>,
-    catalog: IncarnationId,
+    metazone: IncarnationId,
 }
 
 impl Converted {
@@ -56,7 +56,7 @@ impl Converted {
             zones.push(SavedZone { incarnation, checkpoint, journal: journal.collect() });
         }
         let stored = StoredState { zones, ..stored };
-        Converted { stored, removed, serials, catalog: catalog_genesis().incarnation() }
+        Converted { stored, removed, serials, metazone: metazone_genesis().incarnation() }
     }
 
     /// Decodes and converts an entry of the history.
@@ -64,8 +64,8 @@ impl Converted {
         let OldEntry { zone, incarnation, before, after, version, at_ms, cause, removed, added, delta } =
             codec::decode_own(bytes)?;
         let by_edit = |made| self.authorship(incarnation, made);
-        // These name the edit of the catalog.
-        let by_listing = |made: Option<Made>| made.map(|made| self.authorship(Some(self.catalog), made));
+        // These name the edit of the metazone.
+        let by_listing = |made: Option<Made>| made.map(|made| self.authorship(Some(self.metazone), made));
         let cause = match cause {
             OldCause::Begun => Cause::Begun,
             OldCause::Created(made) => Cause::Created(by_listing(made)),

@@ -108,10 +108,10 @@ fn each_restore_raises_the_serials_above_all_that_were_served() {
     let file = scene.path("cluster.bak");
     node.told(&["backup", text(&file)]);
     let serials = |node: &Node| {
-        let catalog = lookup(node.dns, "catalog.grapevine.invalid.", RecordType::SOA);
-        let of_catalog = catalog.first().and_then(|soa| soa.split(' ').nth(2)?.parse().ok());
+        let metazone = lookup(node.dns, "catalog.grapevine.invalid.", RecordType::SOA);
+        let of_metazone = metazone.first().and_then(|soa| soa.split(' ').nth(2)?.parse().ok());
         let serial = |origin| node.zone(origin).and_then(|zone| zone["serial"].as_u64());
-        [serial(ORIGIN), serial("only.test.@inside"), serial("rpz"), of_catalog]
+        [serial(ORIGIN), serial("only.test.@inside"), serial("rpz"), of_metazone]
     };
     for (name, age_ms) in [("first", 0), ("second", 60_000)] {
         add(&node, name);

@@ -140,7 +140,7 @@ fn the_output_lists_the_nodes_that_have_not_confirmed_a_revocation() {
     until("the revocation to arrive", || !is_accepted(&second, &second_token));
 }
 
-/// Fills a node's disk, so that it stores no edit of the catalog.
+/// Fills a node's disk, so that it stores no edit of the metazone.
 fn fill(node: &Node) {
     let _ = fs::write(node.data.join("ballast"), vec![0; 8 << 20]);
     let mut zones = 0..;
@@ -167,7 +167,7 @@ fn a_node_with_a_full_disk_refuses_revoked_credentials_at_once() {
     };
     assert!(transfers(&two));
     fill(&two);
-    // The catalog grows beyond the free pages of the store.
+    // The metazone grows beyond the free pages of the store.
     let mut names = 0..;
     until("the catalog not to fit", || {
         one.told(&["token", "add", &format!("filler-{:056}", names.next().unwrap_or_default())]);

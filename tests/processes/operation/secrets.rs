@@ -15,7 +15,7 @@ use std::path::Path;
 use grapevine_daemon::features::route_table;
 use serde_json::Value;
 
-use self::planted::{CATALOG, Planted};
+use self::planted::{METAZONE, Planted};
 use crate::support::harness::*;
 
 /// The scopes of the tokens, and the rights of the documentation that each includes. The empty one has no token.
@@ -136,7 +136,7 @@ impl Search<'_> {
 
     fn read_everything(&mut self) {
         let zones = self.planted.node.status()["zones"].as_array().expect("a list").clone();
-        let zones = zones.iter().map(|zone| word(&zone["origin"])).chain([CATALOG.to_owned()]);
+        let zones = zones.iter().map(|zone| word(&zone["origin"])).chain([METAZONE.to_owned()]);
         let zones: Vec<String> = zones.collect();
         let names = self.planted.names();
         for (method, route) in route_table().into_iter().filter(|(method, _)| method == "GET") {

@@ -113,11 +113,11 @@ fn an_upstream_without_signatures_is_used_with_a_remark_unless_validation_is_req
 fn an_upstream_that_starts_stripping_fails_on_all_nodes_until_it_is_accepted() {
     let internet = with_routers("stripping");
     let [mut first, mut second] = pair(&internet, ROUTER);
-    let catalog = |node: &Node| output(node, "zone show catalog.grapevine.invalid");
-    let before = catalog(&first);
+    let metazone = |node: &Node| output(node, "zone show catalog.grapevine.invalid");
+    let before = metazone(&first);
     assert_eq!(verdict(&internet, FIRST, "www.good.alfa"), "secure");
     assert!(output(&first, "upstream accept-unsigned").contains("nothing was changed"));
-    until("the stored verdict", || catalog(&first) != before && catalog(&first) == catalog(&second));
+    until("the stored verdict", || metazone(&first) != before && metazone(&first) == metazone(&second));
     [&mut first, &mut second].into_iter().for_each(Node::terminate);
     strip_signatures(&internet, true);
     [&mut first, &mut second].into_iter().for_each(Node::start);
@@ -152,13 +152,13 @@ fn an_upstream_that_starts_stripping_fails_on_all_nodes_until_it_is_accepted() {
         });
     };
     second.terminate();
-    let before = catalog(&first);
+    let before = metazone(&first);
     await_validation(FIRST);
-    until("the stored verdict", || catalog(&first) != before);
+    until("the stored verdict", || metazone(&first) != before);
     // The node that has accepted the upstream needs signatures of its own.
     strip_signatures(&internet, true);
     second.start();
-    until("the other node's verdict", || catalog(&first) == catalog(&second));
+    until("the other node's verdict", || metazone(&first) == metazone(&second));
     assert_eq!(verdict(&internet, SECOND, INTERNAL), "insecure");
     await_validation(SECOND);
 }

@@ -8,7 +8,7 @@ use crate::world::{Message, Node, PRIMARY};
 /// A client in the view, without other rights, and a secondary in the same view.
 const OUTSIDER: &str = "10.1.0.9";
 const SECONDARY: &str = "10.1.0.53";
-const CATALOG: &str = "catalog.grapevine.invalid.";
+const METAZONE: &str = "catalog.grapevine.invalid.";
 
 /// Each kind with its zone.
 const ZONES: [(&str, &str); 11] = [
@@ -22,7 +22,7 @@ const ZONES: [(&str, &str); 11] = [
     ("packed list", "large.list."),
     ("policy", "own.policy."),
     ("policy feed", "feed.policy."),
-    ("catalog", CATALOG),
+    ("metazone", METAZONE),
 ];
 
 /// Creates the zones. Each has an alias if it can.
@@ -52,7 +52,7 @@ fn create_zones(node: &Node) {
     for zone in ["example.test", "only.test.@inside", "rpz", "kids.group", "own.policy"] {
         node.run_all(&format!("record add {zone} alias ALIAS www.example.test."));
     }
-    until("all zones", || ZONES.iter().all(|(_, origin)| *origin == CATALOG || node.zone(origin).is_some()));
+    until("all zones", || ZONES.iter().all(|(_, origin)| *origin == METAZONE || node.zone(origin).is_some()));
 }
 
 /// Whether the node does an operation with a zone.
@@ -67,8 +67,8 @@ fn does(node: &Node, operation: &str, origin: &str) -> bool {
         }
         "read" => node.http_as("", "GET", &format!("/v1/zones/{origin}/records"), "").status == 200,
         "export" => {
-            let catalog = node.exchange(SECONDARY, &[Message::query(CATALOG, "AXFR").without_recursion()]);
-            catalog[0].answer().data("PTR").contains(&name)
+            let metazone = node.exchange(SECONDARY, &[Message::query(METAZONE, "AXFR").without_recursion()]);
+            metazone[0].answer().data("PTR").contains(&name)
         }
         "observe" => {
             let client = if name == origin { CLIENT } else { OUTSIDER };
@@ -80,7 +80,7 @@ fn does(node: &Node, operation: &str, origin: &str) -> bool {
         "unpack" => {
             let said =
                 node.command(&["apply", origin, "-", "--dry-run"], "@ 60 SOA a. b. 1 1 1 1 1\n@ 60 NS a.\n").said();
-            !said.contains("would have to unpack") && !said.contains("the cluster's own catalog")
+            !said.contains("would have to unpack") && !said.contains("the internal zone")
         }
         _ => panic!("no test for the operation {operation}"),
     }

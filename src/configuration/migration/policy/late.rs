@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use grapevine_dns::zone::RecordKey;
 
-use crate::migration::catalog::{old_cell, row_cells};
+use crate::migration::metazone::{old_cell, row_cells};
 use crate::tables::cell::{Cell, PRESENCE, Register};
 use crate::tables::kind::{from_fields, to_fields};
 use crate::tables::merge::Registers;

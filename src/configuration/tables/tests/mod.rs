@@ -6,7 +6,7 @@ mod model;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use grapevine_dns::zone::{Change, Rdata, Record, RecordKey, Soa, Zone, ZoneContent, ZoneDelta, catalog_name};
+use grapevine_dns::zone::{Change, Rdata, Record, RecordKey, Soa, Zone, ZoneContent, ZoneDelta, metazone_name};
 
 use super::*;
 use crate::access::TsigKey;
@@ -142,8 +142,8 @@ impl Replica {
         self.publish();
     }
 
-    pub(super) fn catalog(&self) -> Arc<Zone> {
-        let mut content = ZoneContent::new(catalog_name(), soa());
+    pub(super) fn metazone(&self) -> Arc<Zone> {
+        let mut content = ZoneContent::new(metazone_name(), soa());
         for key in self.records.keys() {
             content.add(record(key.clone()));
         }
@@ -151,7 +151,7 @@ impl Replica {
     }
 
     pub(super) fn publish(&mut self) {
-        self.tables.advance(Some(&self.catalog()));
+        self.tables.advance(Some(&self.metazone()));
     }
 
     /// Each way to log in as a user: the hash, and the scope.

@@ -207,7 +207,7 @@ impl World {
             self.replicas[at].merge(&other);
         }
         let mut restarted = Tables::new(&TABLES, Arc::clone(&self.replicas[0].tables.sealer));
-        restarted.advance(Some(&self.replicas[0].catalog()));
+        restarted.advance(Some(&self.replicas[0].metazone()));
         let end = facts(&restarted);
         assert!(self.replicas.iter().all(|replica| facts(&replica.tables) == end), "all nodes agree");
         for event in &self.events {

@@ -1,5 +1,5 @@
 //! Stateless sessions: encrypted cookies that only the cluster's nodes can create and read. A session ends after some
-//! weeks, when its user is removed or the password changes, and when the catalog records a logout.
+//! weeks, when its user is removed or the password changes, and when the metazone records a logout.
 
 use std::sync::Arc;
 use std::time::Duration;

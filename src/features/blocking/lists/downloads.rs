@@ -1,4 +1,4 @@
-//! The facts about a list's downloads that its next owner needs. They are notes in the catalog: `LIST READ_MS REQUEST`, and
+//! The facts about a list's downloads that its next owner needs. They are notes in the metazone: `LIST READ_MS REQUEST`, and
 //! `LIST source HASH` unless the last download was refused.
 //!
 //! A list that has shrunk is accepted only from a new source, or if a user requests a download after its refusal. The request stays
@@ -11,7 +11,7 @@ use grapevine_configuration::cluster_state::ClusterSnapshot;
 use grapevine_control::cluster::Cluster;
 use grapevine_io::host::system_time;
 use grapevine_node::node::Command;
-use grapevine_replication::{NoteKind, catalog_notes};
+use grapevine_replication::{NoteKind, metazone_notes};
 
 /// The age of a request when its download starts, including clock skew. Requests from before release 0.2.0 are never noted as served.
 const MAX_AGE: Duration = Duration::from_mins(10);
@@ -38,7 +38,7 @@ impl LastDownload {
             served: a.served.max(b.served),
             ..a
         };
-        let notes = catalog_notes(zones, NoteKind::Download);
+        let notes = metazone_notes(zones, NoteKind::Download);
         let last = notes.iter().filter_map(read).reduce(latest).unwrap_or_default();
         LastDownload { is_accepted: notes.contains(&source_note(list)), ..last }
     }
@@ -50,7 +50,7 @@ impl LastDownload {
 
     /// Replaces the note about a list, and removes those about former lists. A failure does not stop the download.
     pub(super) async fn store(&self, list: &Blocklist, cluster: &Cluster) {
-        let mut remove = catalog_notes(&cluster.zones.load(), NoteKind::Download);
+        let mut remove = metazone_notes(&cluster.zones.load(), NoteKind::Download);
         let is_other = |name: &str| name != list.name && cluster.zones.load().state().blocking().list(name).is_some();
         remove.retain(|note| !note.split(' ').next().is_some_and(is_other));
         let mut add = vec![format!("{} {} {}", list.name, self.read_ms, self.served)];

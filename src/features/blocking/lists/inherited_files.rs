@@ -3,7 +3,7 @@
 //! Earlier releases did not record who configured a file. So that an upgrade does not stop these lists, the node
 //! records them once, before it receives any edit. A new node records none. The record is in a file, which survives a
 //! lost store, and in the store, whose backups include it. Once the node is in contact with its cluster, it also
-//! approves the files in the catalog.
+//! approves the files in the metazone.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -12,7 +12,7 @@ use grapevine_control::cli::{
 use grapevine_control::client::{Consent, ControlClient};
 use grapevine_control::transaction::Edited;
 use grapevine_dns::master::{Level, ZoneFile, render};
-use grapevine_dns::zone::{Name, ViewName, catalog_name};
+use grapevine_dns::zone::{Name, ViewName, metazone_name};
 use serde::Serialize;
 
 use crate::history::change_set::{COMMIT_SET, ChangeSet, DeclareOne, OneChange};
@@ -133,7 +133,7 @@ impl ApplyArgs {
         }
         // A change set is judged by its final state. It cannot have pre-signed zones, or come from a token for records.
         let questions = match ask(client.send(COMMIT_SET.with(&self.change_set(deployments, true)))) {
-            Ok(preview) => preview.into_zone(&catalog_name()).questions(),
+            Ok(preview) => preview.into_zone(&metazone_name()).questions(),
             Err(_) => {
                 deployments.iter().flat_map(|it| self.deploy(&client, it, true)).flat_map(|it| it.questions()).collect()
             }

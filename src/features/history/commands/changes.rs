@@ -2,7 +2,7 @@
 
 use grapevine_control::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask};
 use grapevine_control::client::ControlClient;
-use grapevine_dns::zone::catalog_name;
+use grapevine_dns::zone::metazone_name;
 
 use super::log;
 use crate::history::{CHANGES, ZoneChange};
@@ -54,7 +54,7 @@ pub(super) fn walk(
 }
 
 fn line(change: &ZoneChange) -> String {
-    let of = if change.origin == catalog_name() { "the cluster".to_owned() } else { change.origin.display_name() };
+    let of = if change.origin == metazone_name() { "the cluster".to_owned() } else { change.origin.display_name() };
     let (number, time) = (change.entry.number, log::moment(change.entry.time_ms()));
     let set = change.entry.set.as_ref().map_or_default(|set| format!(", set {set}"));
     format!("{number}  {time}  {of}  {}{set}\n", log::summary(&change.entry))

@@ -13,10 +13,10 @@ use grapevine_configuration::secondary::{CatalogZone, member_owner};
 use grapevine_control::api::{ApiError, Caller, not_undone};
 use grapevine_control::cluster::by;
 use grapevine_dns::master::printable;
-use grapevine_dns::zone::{Name, Record, catalog_name, served_serial};
+use grapevine_dns::zone::{Name, Record, metazone_name, served_serial};
 use grapevine_node::inquiry::{ChangeName, ChangeOutline, OutlineChange};
 use grapevine_node::node::Part;
-use grapevine_replication::{Authorship, CatalogRows, Cause, ChangeKind, EditOrigin, HistoryEntry};
+use grapevine_replication::{Authorship, MetazoneRows, Cause, ChangeKind, EditOrigin, HistoryEntry};
 
 use super::fetch::FetchedVersions;
 use crate::history::state::HistoryFeature;
@@ -81,7 +81,7 @@ impl RecordedChange {
             (Cause::Edit(_), _, Some(serial)) => format!("edit of {} (serial {})", entry.zone, served_serial(serial)),
             (cause, ..) => format!("zone {} {cause}", entry.zone),
         };
-        // The note of the catalog has the whole change if it is an undo, and otherwise also its creations and deletions.
+        // The note of the metazone has the whole change if it is an undo, and otherwise also its creations and deletions.
         let whole = self.entries.iter().find(|entry| entry.is_configuration()).map_or_default(describe);
         if kind == ChangeKind::Undo && !whole.is_empty() {
             return vec![whole];
@@ -96,7 +96,7 @@ impl RecordedChange {
     /// The note of its undo for the history. Only an entry of the configuration may describe several zones. Without one, the note
     /// has no description, and each zone's entry gets its own.
     pub(super) fn stored_undo_note(&self, note: &str, descriptions: &[String], parts: &[Part]) -> String {
-        let has_rows = parts.iter().any(|part| part.zone() == catalog_name());
+        let has_rows = parts.iter().any(|part| part.zone() == metazone_name());
         let has_several_zones = self.entries.array_windows().any(|[a, b]| a.zone != b.zone);
         // Earlier releases gave each entry a note that lists all zones.
         let is_in_note = |entry: &HistoryEntry| entry.is_configuration() || note.contains(&entry.zone.to_string());

@@ -6,7 +6,7 @@ use std::slice;
 use grapevine_configuration::policy::policy_zone;
 use grapevine_configuration::tables::{Reversal, RowDelta, RowId};
 use grapevine_control::api::{ApiError, not_undone};
-use grapevine_dns::zone::{Change, Name, Record, RecordKey, RecordType, catalog_name};
+use grapevine_dns::zone::{Change, Name, Record, RecordKey, RecordType, metazone_name};
 use grapevine_replication::{ChangeKind, EditTerms, HistoryEntry, Standing, change_key};
 
 use super::change::CLOCK_OFFSET_MS;
@@ -49,7 +49,7 @@ impl HistoryFeature {
         rows: &RowDelta,
         change: &HistoryEntry,
     ) -> Result<BTreeSet<RowId>, ApiError> {
-        let (later, zones) = (self.later_changes(&catalog_name(), change).await?, self.cluster.zones.load());
+        let (later, zones) = (self.later_changes(&metazone_name(), change).await?, self.cluster.zones.load());
         let reverted = |later| rows.reverted_by(&rows_of(slice::from_ref(later)), zones.state().tables());
         Ok(later.iter().flat_map(reverted).collect())
     }

@@ -9,7 +9,7 @@ use grapevine_control::api::api_request::{ApiRequest, post_body};
 use grapevine_control::api::{ApiError, Caller, NEEDS_CONFIRMATION, not_undone, read};
 use grapevine_control::cluster::{request_of, source_of};
 use grapevine_control::transaction::{ChangedSet, CommitOptions, Confirmation, PartsOrigin, WarningCode};
-use grapevine_dns::zone::{catalog_name, served_serial};
+use grapevine_dns::zone::{metazone_name, served_serial};
 use grapevine_node::node::Transaction;
 use grapevine_replication::{ChangeKind, EditOrigin, EditSource, HistoryEntry};
 use serde::{Deserialize, Serialize};
@@ -129,7 +129,7 @@ impl HistoryFeature {
         let mut result = self.transactions.commit_with(caller, transaction, options).await?;
         result.warn(warnings);
         let revocations =
-            self.cluster.zones.load().get(&catalog_name()).map(|after| Revocations::until(&before, after));
+            self.cluster.zones.load().get(&metazone_name()).map(|after| Revocations::until(&before, after));
         let confirmation = self.access.confirm(revocations.unwrap_or_default()).await;
         for setting in settings.into_iter().filter(|_| !dry_run) {
             self.settings.spread_of(setting).await;

@@ -10,10 +10,10 @@ use grapevine_control::api::api_request::{ApiRequest, post};
 use grapevine_control::api::{ApiError, Caller, not_undone, parse_origin};
 use grapevine_control::cluster::{by, id_of, request_of, source_of, versions};
 use grapevine_control::transaction::{CommitOptions, Edited, PartsOrigin, WarningCode};
-use grapevine_dns::zone::{Change, Name, RevertedEdit, catalog_name, served_serial};
+use grapevine_dns::zone::{Change, Name, RevertedEdit, metazone_name, served_serial};
 use grapevine_node::inquiry::{By, EditId, FindSerial, KnownEdit};
 use grapevine_node::node::{Part, Transaction};
-use grapevine_replication::{CatalogRows, Cause, ChangeKind, EditSource, EditTerms, HistoryEntry, Hlc};
+use grapevine_replication::{MetazoneRows, Cause, ChangeKind, EditSource, EditTerms, HistoryEntry, Hlc};
 use serde::Deserialize;
 
 use crate::history::state::{Ctx, HistoryFeature};
@@ -107,7 +107,7 @@ impl HistoryFeature {
     /// Whether an edit of the zone `rpz` stands for a change of groups, devices, lists or pauses.
     async fn has_policy_rows(&self, edit: &HistoryEntry) -> Result<bool, ApiError> {
         let Some(key) = edit.set_key().filter(|_| edit.zone == policy_zone()) else { return Ok(false) };
-        let entries = self.cluster.entries_of_set(key, Some(&catalog_name())).await?;
+        let entries = self.cluster.entries_of_set(key, Some(&metazone_name())).await?;
         let mut records =
             entries.iter().flat_map(|(_, entry)| &entry.delta).flat_map(|it| it.removed.iter().chain(&it.added));
         Ok(edit.removed + edit.added == 0 || records.any(|record| TABLES.is_policy_cell(record.owner.as_wire())))

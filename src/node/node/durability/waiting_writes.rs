@@ -1,13 +1,13 @@
 //! Writes that the disk refused, and those that wait behind them.
 //!
 //! Writes about one zone keep their order, because a later one may rely on an earlier one or replace it. Zones do not
-//! wait for each other, so a change that does not fit delays only its own zone. But all zones wait for the catalog and
+//! wait for each other, so a change that does not fit delays only its own zone. But all zones wait for the metazone and
 //! the node's facts: a restart would misread a zone that is not listed, or an edit whose author is not known.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use grapevine_dns::zone::{Name, ZoneDelta, catalog_name};
+use grapevine_dns::zone::{Name, ZoneDelta, metazone_name};
 use grapevine_replication::{HistoryEntry, Write};
 
 use crate::node::PersistId;
@@ -32,7 +32,7 @@ struct Queue {
     bytes: usize,
 }
 
-/// A waiting set: its zone, or `None` for the catalog and the node's facts, and the request that it comes from.
+/// A waiting set: its zone, or `None` for the metazone and the node's facts, and the request that it comes from.
 pub(super) type SetKey = (Option<Name>, PersistId);
 
 /// All waiting writes.
@@ -66,7 +66,7 @@ impl WaitingWrites {
         self.bytes
     }
 
-    /// Whether the catalog or the node's facts wait, and so everything else.
+    /// Whether the metazone or the node's facts wait, and so everything else.
     pub(super) fn holds_all(&self) -> bool {
         self.queues.contains_key(&None)
     }
@@ -76,7 +76,7 @@ impl WaitingWrites {
         !self.is_empty() && (self.holds_all() || self.queues.contains_key(&key_of(zone)))
     }
 
-    /// Whether a zone has used up its share, or the catalog has.
+    /// Whether a zone has used up its share, or the metazone has.
     pub(super) fn is_full_of(&self, zone: &Name) -> bool {
         let is_full = |key: &Option<Name>| self.queues.get(key).is_some_and(|queue| queue.bytes >= self.share);
         !self.is_empty() && (is_full(&None) || is_full(&key_of(zone)))
@@ -223,7 +223,7 @@ pub(super) fn bytes(writes: &[Write]) -> usize {
 
 /// The queue of a zone.
 fn key_of(zone: &Name) -> Option<Name> {
-    (*zone != catalog_name()).then(|| zone.clone())
+    (*zone != metazone_name()).then(|| zone.clone())
 }
 
 /// The queue of a write.

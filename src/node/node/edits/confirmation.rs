@@ -12,7 +12,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use grapevine_dns::zone::catalog_name;
+use grapevine_dns::zone::metazone_name;
 use grapevine_membership::swim::MemberState;
 use grapevine_replication::{Dot, IncarnationId, Stated, VersionVector, ZoneReplica};
 
@@ -268,7 +268,7 @@ impl NodeState {
         let (origin, incarnation) = (zone.state().zone(), zone.state().incarnation());
         let is_whole = is_created || zone.snapshot().is_signed();
         let is_served = self.replica.serving(origin).is_some_and(|zone| zone.state().incarnation() == incarnation);
-        let is_catalog = *origin == catalog_name();
-        !is_catalog && (!is_served || is_whole && self.replica.catalog().of(origin).count() > 1)
+        let is_metazone = *origin == metazone_name();
+        !is_metazone && (!is_served || is_whole && self.replica.metazone().of(origin).count() > 1)
     }
 }

@@ -47,7 +47,7 @@ impl Declare {
 impl NodeState {
     /// Whether a declaration of this zone creates it.
     pub(in crate::node) fn is_new(&self, zone: &Name) -> bool {
-        self.replica.catalog().of(zone).next().is_none()
+        self.replica.metazone().of(zone).next().is_none()
     }
 
     /// Checks that a zone could be created with this content.

@@ -22,9 +22,9 @@ impl NodeState {
         EntryChange::Rows(rules.iter().map(|rule| RowChange::discard::<Rule>(rule)).collect())
     }
 
-    /// The changes of the catalog for a zone that is not created by a transaction, which has a part for the notes.
+    /// The changes of the metazone for a zone that is not created by a transaction, which has a part for the notes.
     pub(super) fn remove_leftovers(&mut self, origin: &Name, source: &EditSource) -> Result<Vec<Change>, CommandError> {
-        if !self.is_new(origin) || self.replica.catalog().stub(origin).is_none() {
+        if !self.is_new(origin) || self.replica.metazone().stub(origin).is_none() {
             return Ok(Vec::new());
         }
         let zones = self.served();

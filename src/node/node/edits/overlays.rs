@@ -4,7 +4,7 @@
 use grapevine_configuration::blocking::is_generated;
 use grapevine_configuration::policy::policy_zone;
 use grapevine_configuration::view::{SERIAL_OFFSET, View, ViewRefusal, overlay_changes};
-use grapevine_dns::zone::{Change, Name, Soa, Zone, catalog_name, is_wire_occluded, serial_gt};
+use grapevine_dns::zone::{Change, Name, Soa, Zone, metazone_name, is_wire_occluded, serial_gt};
 use grapevine_replication::{EditOrigin, EditSource};
 
 use super::queue::Creation;
@@ -98,8 +98,8 @@ impl NodeState {
     pub(super) fn check_overlay(&self, origin: &Name, needs_base: bool) -> Result<(), CommandError> {
         let Some(view) = origin.view() else { return Ok(()) };
         let (base, tables) = (origin.without_view(), self.newest_tables());
-        let is_internal = base.has_view() || [catalog_name(), policy_zone()].contains(&base);
-        let catalog = self.replica.catalog();
+        let is_internal = base.has_view() || [metazone_name(), policy_zone()].contains(&base);
+        let metazone = self.replica.metazone();
         let refusal = match self.replica.serving(&base) {
             _ if tables.get::<View>(view.as_str()).is_none() => ViewRefusal::NoSuchView(view),
             zone if is_internal || zone.is_some_and(|zone| is_generated(zone.snapshot())) => {
@@ -107,7 +107,7 @@ impl NodeState {
             }
             _ if self.replica.is_whole(&base) => ViewRefusal::WholeBase(base),
             // The listing of a secondary zone arrives before its records.
-            None if catalog.of(&base).any(|it| catalog.is_mirrored(it.incarnation)) => ViewRefusal::WholeBase(base),
+            None if metazone.of(&base).any(|it| metazone.is_mirrored(it.incarnation)) => ViewRefusal::WholeBase(base),
             _ if needs_base && self.is_new(&base) => ViewRefusal::NoBase(base),
             _ => return Ok(()),
         };

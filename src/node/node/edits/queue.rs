@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use grapevine_configuration::cluster_state::ClusterChange;
-use grapevine_dns::zone::{Name, Prerequisite, Zone, catalog_name};
+use grapevine_dns::zone::{Name, Prerequisite, Zone, metazone_name};
 use grapevine_replication::{EditMode, EditOrigin, EditSource, EditTerms};
 
 use super::overlays::creator;
@@ -70,8 +70,8 @@ pub(super) struct Sorted {
     declarations: Vec<(Option<Ticket>, Declare)>,
     /// Notes about files that come without an edit.
     notes: Vec<Waiter>,
-    /// An import, a deletion or another change of the catalog alone.
-    catalog: Option<(Option<Ticket>, Command)>,
+    /// An import, a deletion or another change of the metazone alone.
+    metazone: Option<(Option<Ticket>, Command)>,
     /// A transaction. Nothing else is staged in that round.
     transaction: Option<(Option<Ticket>, Transaction)>,
     must_wait: VecDeque<(Option<Ticket>, Command)>,
@@ -87,7 +87,7 @@ impl Sorted {
     /// Makes later commands for the same zones wait behind this one.
     fn block_zones_of(&mut self, command: &Command) {
         if let Command::Commit(transaction) = command {
-            self.blocked.extend(transaction.parts.iter().map(Part::zone).chain([catalog_name()]));
+            self.blocked.extend(transaction.parts.iter().map(Part::zone).chain([metazone_name()]));
         }
         self.blocked.insert(command.zone());
     }
@@ -95,11 +95,11 @@ impl Sorted {
     /// Whether nothing is to be staged but edits of this zone.
     fn has_only(&self, zone: &Name) -> bool {
         let only_edits = self.creations.is_empty() && self.declarations.is_empty() && self.notes.is_empty();
-        only_edits && self.catalog.is_none() && self.edits.keys().all(|edited| edited == zone)
+        only_edits && self.metazone.is_none() && self.edits.keys().all(|edited| edited == zone)
     }
 
     fn is_empty(&self) -> bool {
-        self.edits.is_empty() && self.has_only(&catalog_name())
+        self.edits.is_empty() && self.has_only(&metazone_name())
     }
 
     /// Whether there is room for one more edit in the group of its zone.
@@ -145,7 +145,7 @@ impl Edits {
     }
 
     fn stage_sorted(&mut self, state: &mut NodeState, sorted: Sorted) {
-        let Sorted { edits, creations, declarations, notes, catalog, transaction, .. } = sorted;
+        let Sorted { edits, creations, declarations, notes, metazone, transaction, .. } = sorted;
         if let Some((ticket, transaction)) = transaction {
             self.stage_transaction(state, ticket, transaction);
         }
@@ -159,8 +159,8 @@ impl Edits {
         if !creations.is_empty() {
             self.stage_creations(state, creations);
         }
-        if let Some((ticket, command)) = catalog
-            && let Err(refused) = self.stage_catalog(state, ticket, &command)
+        if let Some((ticket, command)) = metazone
+            && let Err(refused) = self.stage_metazone(state, ticket, &command)
         {
             self.done(state, ticket, Err(refused));
         }
@@ -207,8 +207,8 @@ impl Edits {
                 }
                 None => self.done_in(state, ticket, &zone, Ok(applied(state, &zone, false))),
             },
-            Command::Declare(_) if zone == catalog_name() => {
-                return Err(CommandError::Invalid(format!("{zone} is the cluster's own catalog and cannot be edited")));
+            Command::Declare(_) if zone == metazone_name() => {
+                return Err(CommandError::Invalid(format!("{zone} is the internal zone with the cluster's configuration, and cannot be edited")));
             }
             Command::Declare(declare) if declare.dry_run => {
                 self.done_in(state, ticket, &zone, state.try_declaration(&declare));
@@ -221,7 +221,7 @@ impl Edits {
             }
             Command::Declare(declare) if state.replaces_list(&declare) => {
                 sorted.blocked.insert(zone);
-                sorted.catalog = Some((ticket, Command::Declare(declare)));
+                sorted.metazone = Some((ticket, Command::Declare(declare)));
             }
             Command::Declare(declare) => {
                 sorted.blocked.insert(zone);
@@ -240,7 +240,7 @@ impl Edits {
                 }
                 sorted.notes.push(Waiter { ticket, zone, changed: false });
             }
-            command => sorted.catalog = Some((ticket, command)),
+            command => sorted.metazone = Some((ticket, command)),
         }
         Ok(())
     }
@@ -248,24 +248,24 @@ impl Edits {
 
 /// Whether a command can be staged beside those that are sorted already and the edits under way.
 fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sorted) -> bool {
-    // While the catalog waits, each edit takes along the same waiting writes, so only one can be written at a time.
-    let is_admitted = state.durability.admits(zone) && (!state.durability.refuses_catalog() || sorted.has_only(zone));
+    // While the metazone waits, each edit takes along the same waiting writes, so only one can be written at a time.
+    let is_admitted = state.durability.admits(zone) && (!state.durability.refuses_metazone() || sorted.has_only(zone));
     // A zone that is being imported is answered from its file already, and accepts edits once the import is stored.
     let is_imported =
-        (state.replica.is_catalog_staged() || sorted.catalog.is_some()) && state.bootstrap.is_provisional(zone);
+        (state.replica.is_metazone_staged() || sorted.metazone.is_some()) && state.bootstrap.is_provisional(zone);
     if !is_admitted || is_imported || sorted.transaction.is_some() || sorted.blocked.contains(zone) {
         return false;
     }
     let is_edited = sorted.edits.contains_key(zone);
     let is_created = sorted.creations.contains_key(zone);
-    let is_catalog_free =
-        !state.replica.is_catalog_staged() && sorted.catalog.is_none() && !sorted.blocked.contains(&catalog_name());
-    // The catalog's edit may replace a packed list, and a later edit belongs to the new version.
+    let is_metazone_free =
+        !state.replica.is_metazone_staged() && sorted.metazone.is_none() && !sorted.blocked.contains(&metazone_name());
+    // The metazone's edit may replace a packed list, and a later edit belongs to the new version.
     let is_packed = || state.replica.serving(zone).is_some_and(|served| served.snapshot().has_name_set());
-    let may_be_replaced = state.replica.is_catalog_staged() && is_packed();
+    let may_be_replaced = state.replica.is_metazone_staged() && is_packed();
     let is_zone_free = !state.replica.is_staged(zone) && !may_be_replaced;
     let can_create =
-        |source: &EditSource| sorted.has_room_for_zone(source) && !is_created && !is_edited && is_catalog_free;
+        |source: &EditSource| sorted.has_room_for_zone(source) && !is_created && !is_edited && is_metazone_free;
     match command {
         Command::Edit(_) | Command::Amend(_) | Command::Direct(_) if state.is_new_overlay(zone) => {
             can_create(&creator())
@@ -275,13 +275,13 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
             sorted.has_room(edit) && !is_created && is_zone_free
         }
         Command::Declare(declare) if !state.is_new(zone) || declare.dry_run => {
-            // A new version of a packed list may be an edit of the catalog.
+            // A new version of a packed list may be an edit of the metazone.
             let is_edit = !declare.content.has_name_set() && state.replica.serving(zone).is_some();
-            let may_list = is_edit || declare.dry_run || is_catalog_free && sorted.creations.is_empty();
+            let may_list = is_edit || declare.dry_run || is_metazone_free && sorted.creations.is_empty();
             !is_edited && !is_created && is_zone_free && may_list
         }
         Command::Create { source, .. } | Command::Declare(Declare { source, .. }) => can_create(source),
-        Command::Note(_) => !is_edited && !is_created && sorted.catalog.is_none(),
+        Command::Note(_) => !is_edited && !is_created && sorted.metazone.is_none(),
         Command::FromFile { .. } | Command::Await { .. } | Command::Forget { .. } | Command::NewCluster => true,
         Command::Adopt { .. } | Command::Withdraw { .. } => !is_edited && is_zone_free,
         Command::Config(ConfigChange { change: ClusterChange::Blocking(_), .. }) => {
@@ -291,17 +291,17 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
             let is_free = |zone: &Name| state.durability.admits(zone) && !state.replica.is_staged(zone);
             let zones = || transaction.parts.iter().map(Part::zone);
             sorted.is_empty()
-                && is_catalog_free
+                && is_metazone_free
                 && zones().all(|zone| is_free(&zone) && !sorted.blocked.contains(&zone))
         }
-        Command::Replace { .. } => is_catalog_free && sorted.creations.is_empty() && !is_edited && is_zone_free,
+        Command::Replace { .. } => is_metazone_free && sorted.creations.is_empty() && !is_edited && is_zone_free,
         Command::Import(_)
         | Command::Delete { .. }
         | Command::Drop { .. }
         | Command::Remember { .. }
         | Command::Config(_)
         | Command::Configure { .. }
-        | Command::DropOutdated { .. } => is_catalog_free && sorted.creations.is_empty() && !is_edited,
+        | Command::DropOutdated { .. } => is_metazone_free && sorted.creations.is_empty() && !is_edited,
     }
 }
 

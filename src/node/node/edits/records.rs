@@ -82,12 +82,12 @@ impl Edits {
         Expected { wait, detail, stated, said, .. }: Expected,
     ) {
         let mut applied = applied(state, zone, batch.is_some());
-        // A new zone is listed by a batch of the catalog.
+        // A new zone is listed by a batch of the metazone.
         let batch = batch.filter(|batch| batch.zone == *zone);
         if let (Some(batch), Some(_)) = (&batch, state.replica.serving(zone)) {
             applied.serial = batch.serial;
         }
-        let version = state.replica.serving_or_catalog(zone).map(|zone| match &batch {
+        let version = state.replica.serving_or_metazone(zone).map(|zone| match &batch {
             Some(batch) => version_with(batch),
             None => (zone.state().incarnation(), zone.state().version().clone()),
         });

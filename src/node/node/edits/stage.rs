@@ -1,4 +1,4 @@
-//! Stages edits, new zones and changes of the catalog: the replica makes their batches, which then go to disk.
+//! Stages edits, new zones and changes of the metazone: the replica makes their batches, which then go to disk.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,9 +8,9 @@ use grapevine_configuration::policy::policy_zone;
 use grapevine_configuration::secondary::SecondaryZone;
 use grapevine_configuration::system_tables::Recreation;
 use grapevine_configuration::tables::RowId;
-use grapevine_dns::zone::{Name, catalog_name};
+use grapevine_dns::zone::{Name, metazone_name};
 use grapevine_replication::{
-    Author, CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, StageError, Staged, Wanted, rrset_notes,
+    Author, MetazoneDraft, ClientRequest, EditOrigin, EditRequest, EditSource, StageError, Staged, Wanted, rrset_notes,
     zone_label, zone_notes,
 };
 
@@ -52,7 +52,7 @@ impl Edits {
 
     pub(super) fn stage_creations(&mut self, state: &mut NodeState, creations: BTreeMap<Name, Creation>) {
         let (mut waiters, mut contents, mut declared, mut common) = (Vec::new(), Vec::new(), BTreeSet::new(), None);
-        let (mut catalog, mut restorations) = (CatalogDraft::default(), Vec::new());
+        let (mut metazone, mut restorations) = (MetazoneDraft::default(), Vec::new());
         for (zone, Creation { ticket, content, source, is_declared }) in creations {
             let leftovers = state.may_create(&content).and_then(|()| match source.origin {
                 // The request was planned as a transaction, and can be an undo.
@@ -61,7 +61,7 @@ impl Edits {
             });
             match leftovers {
                 Ok(leftovers) => {
-                    catalog.extend(leftovers);
+                    metazone.extend(leftovers);
                     if is_declared {
                         declared.insert(zone.clone());
                         restorations.push(state.restoration(&content, Recreation::Deployment));
@@ -78,18 +78,18 @@ impl Edits {
         let Some(by) = common.map(|source| state.author(&source)) else { return };
         // The files of a view are imported only once it exists.
         let imported = contents.iter().filter(|zone| by.source.origin == EditOrigin::File && zone.is_overlay());
-        catalog.extend(state.copy_notes(imported));
+        metazone.extend(state.copy_notes(imported));
         let zones = state.served();
         let mut entries = state.entry_draft(&zones, &by.source);
         let restored = restorations.iter().try_for_each(|it| entries.apply(it));
         // Only a row of a later release cannot be changed. Its kept edits stay a conflict.
-        catalog.extend(restored.and_then(|()| entries.finish()).map_or_default(|(edits, _)| edits));
-        let drafted = state.replica.draft_creation(&mut catalog, &contents, &declared);
+        metazone.extend(restored.and_then(|()| entries.finish()).map_or_default(|(edits, _)| edits));
+        let drafted = state.replica.draft_creation(&mut metazone, &contents, &declared);
         // A group of files has one entry in the history, which the note of the first one would not describe.
         if by.source.origin == EditOrigin::Api {
-            catalog.rename(&by.source.note);
+            metazone.rename(&by.source.note);
         }
-        match drafted.and_then(|()| state.replica.stage_draft(catalog, by)) {
+        match drafted.and_then(|()| state.replica.stage_draft(metazone, by)) {
             Ok(staged) => self.persist(state, waiters, vec![staged]),
             Err(error) => {
                 for Waiter { ticket, zone, .. } in waiters {
@@ -99,8 +99,8 @@ impl Edits {
         }
     }
 
-    /// Stages a command that edits only the catalog.
-    pub(super) fn stage_catalog(
+    /// Stages a command that edits only the metazone.
+    pub(super) fn stage_metazone(
         &mut self,
         state: &mut NodeState,
         ticket: Option<Ticket>,
@@ -111,9 +111,9 @@ impl Edits {
         let staged = match command {
             Command::Import(contents) => {
                 let by = Author { source: state.with_node_name(&EditSource::new(EditOrigin::File)), ..system };
-                let mut catalog = CatalogDraft::of_entries(state.import_notes(contents));
-                let drafted = state.replica.draft_creation(&mut catalog, contents, &BTreeSet::new());
-                checked(drafted.and_then(|()| state.replica.stage_draft(catalog, by)))?
+                let mut metazone = MetazoneDraft::of_entries(state.import_notes(contents));
+                let drafted = state.replica.draft_creation(&mut metazone, contents, &BTreeSet::new());
+                checked(drafted.and_then(|()| state.replica.stage_draft(metazone, by)))?
             }
             Command::Delete { source, .. } => Some(state.stage_deletion(&zone, source)?),
             Command::Drop { incarnation, source, .. } => {
@@ -183,7 +183,7 @@ impl Edits {
             Wanted::DropOutdated { zone } if state.is_in_charge_of(&zone) => Command::DropOutdated { zone },
             Wanted::Withdraw { zone } if state.may_withdraw_from(&zone) => Command::Withdraw { zone },
             Wanted::DeleteIfUnused { zone } => match self.is_unused(state, &zone) {
-                // The catalog can change while the command waits, so that decides again.
+                // The metazone can change while the command waits, so that decides again.
                 Some(true) => Command::DropOutdated { zone },
                 Some(false) if self.is_used_again(state, &zone) => Command::DropOutdated { zone },
                 Some(false) => return,
@@ -219,12 +219,12 @@ impl Edits {
             return Some(false);
         };
         let (incarnation, zone) = (zone.state().incarnation(), zone.snapshot().clone());
-        if state.replica.catalog().is_mirrored(incarnation) {
+        if state.replica.metazone().is_mirrored(incarnation) {
             let is_removed = state.replica.was_deleted(incarnation) || state.tables().has_lost_addition(&row);
             return if is_removed { state.has_primary(origin).map(|has| !has) } else { Some(false) };
         }
         // The deletion would also remove a new zone with this name that has not arrived yet.
-        if !state.replica.catalog().of(origin).all(|listed| state.replica.was_deleted(listed.incarnation)) {
+        if !state.replica.metazone().of(origin).all(|listed| state.replica.was_deleted(listed.incarnation)) {
             return Some(false);
         }
         let is_named = self.blocking(state).has_zone(origin);
@@ -233,8 +233,8 @@ impl Edits {
 }
 
 impl NodeState {
-    /// Stages an edit of the catalog. A refusal names `zone`.
-    fn stage_draft(&mut self, draft: CatalogDraft, source: &EditSource, zone: &Name) -> Result<Staged, CommandError> {
+    /// Stages an edit of the metazone. A refusal names `zone`.
+    fn stage_draft(&mut self, draft: MetazoneDraft, source: &EditSource, zone: &Name) -> Result<Staged, CommandError> {
         let by = self.author(source);
         self.replica.stage_draft(draft, by).map_err(|error| refusal(error, zone))
     }
@@ -252,9 +252,9 @@ impl NodeState {
         let notes = if source.origin == EditOrigin::File { zone_notes(&zones, zone) } else { Vec::new() };
         entries.apply(&deletion)?;
         entries.apply(&self.leftover_rules(zone, &notes, false))?;
-        let mut catalog = CatalogDraft::of_entries(entries.finish()?.0);
-        self.replica.draft_deletion(&mut catalog, zone).map_err(|error| refusal(error, zone))?;
-        self.stage_draft(catalog, &source, zone)
+        let mut metazone = MetazoneDraft::of_entries(entries.finish()?.0);
+        self.replica.draft_deletion(&mut metazone, zone).map_err(|error| refusal(error, zone))?;
+        self.stage_draft(metazone, &source, zone)
     }
 
     /// Stages a change of the tables. `None` if it changes no row.
@@ -266,6 +266,6 @@ impl NodeState {
         if edits.is_empty() {
             return Ok(None);
         }
-        self.stage_draft(CatalogDraft::of_entries(edits), &source.clone().or_noted(note), &catalog_name()).map(Some)
+        self.stage_draft(MetazoneDraft::of_entries(edits), &source.clone().or_noted(note), &metazone_name()).map(Some)
     }
 }

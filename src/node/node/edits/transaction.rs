@@ -8,9 +8,9 @@ use grapevine_configuration::blocking::{BlockingChange, BlockingDraft, ChangeOut
 use grapevine_configuration::cluster_state::{ClusterChange, EntryChange, EntryDraft};
 use grapevine_configuration::policy::policy_zone;
 use grapevine_configuration::system_tables::Recreation;
-use grapevine_dns::zone::{Change, Name, Zone, catalog_name, served_serial};
+use grapevine_dns::zone::{Change, Name, Zone, metazone_name, served_serial};
 use grapevine_replication::{
-    Author, Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, EditTerms, Staged, Stated,
+    Author, Batch, MetazoneDraft, ChangeKind, EditMode, EditRequest, EditSource, EditTerms, Staged, Stated,
 };
 
 use super::waiter::Waiter;
@@ -39,7 +39,7 @@ struct Draft<'s> {
 }
 
 impl Edits {
-    /// Stages a transaction. None of its zones has an edit under way, and neither has the catalog.
+    /// Stages a transaction. None of its zones has an edit under way, and neither has the metazone.
     pub(super) fn stage_transaction(
         &mut self,
         state: &mut NodeState,
@@ -50,7 +50,7 @@ impl Edits {
             return self.done(state, ticket, answer);
         }
         let (by, policies) = (state.author(&transaction.source), self.blocking_draft(state));
-        let has_rows = transaction.parts.iter().any(|part| part.zone() == catalog_name());
+        let has_rows = transaction.parts.iter().any(|part| part.zone() == metazone_name());
         let is_conversion =
             transaction.parts.iter().any(|part| part.blocking_change() == Some(&BlockingChange::Convert));
         let dry_run = transaction.dry_run;
@@ -58,8 +58,8 @@ impl Edits {
         let outcome = draft.stage(&transaction.parts, policies);
         let Draft { mut staged, results, .. } = draft;
         let previewed = staged.iter().filter(|_| dry_run).flat_map(Staged::batches);
-        let catalog_changes =
-            previewed.filter(|it| it.zone == catalog_name()).flat_map(|it| state.changes(&it)).collect();
+        let metazone_changes =
+            previewed.filter(|it| it.zone == metazone_name()).flat_map(|it| state.changes(&it)).collect();
         let missing = results.iter().filter(|it| !dry_run && it.changed && it.detail.first_serial.is_some());
         let overlays = Vec::from_iter(missing.map(|result| result.zone.clone()));
         if outcome.is_err() || dry_run || !overlays.is_empty() {
@@ -72,12 +72,12 @@ impl Edits {
                 self.stage_creations(state, creations.into_iter().collect());
             }
             Ok(()) if staged.is_empty() => {
-                let answer = state.set_result(results, Detail { catalog_changes, ..Detail::default() });
+                let answer = state.set_result(results, Detail { metazone_changes, ..Detail::default() });
                 self.done(state, ticket, Ok(answer));
             }
             Ok(()) => {
                 self.expect(ticket, Expected { parts: results, ..Expected::default() });
-                let waiter = Waiter { ticket, zone: catalog_name(), changed: true };
+                let waiter = Waiter { ticket, zone: metazone_name(), changed: true };
                 self.persist(state, vec![waiter], staged);
             }
         }
@@ -88,16 +88,16 @@ impl NodeState {
     /// The answer if the same request was applied before.
     fn earlier_set(&self, transaction: &Transaction) -> Option<Result<Applied, CommandError>> {
         let request = transaction.source.request.as_ref()?;
-        let zones: BTreeSet<Name> = transaction.parts.iter().map(Part::zone).chain([catalog_name()]).collect();
+        let zones: BTreeSet<Name> = transaction.parts.iter().map(Part::zone).chain([metazone_name()]).collect();
         let known =
-            Vec::from_iter(zones.iter().filter_map(|zone| self.replica.serving_or_catalog(zone)?.requested(request)));
+            Vec::from_iter(zones.iter().filter_map(|zone| self.replica.serving_or_metazone(zone)?.requested(request)));
         let first = known.first()?;
         if !first.answers(request) {
             return Some(Err(CommandError::RequestReused { id: request.id.clone(), serial: first.serial }));
         }
         let part = |batch: &Arc<Batch>| {
-            // The catalog's own records mean nothing to users.
-            let changes = if batch.zone == catalog_name() { Vec::new() } else { self.changes(batch) };
+            // The metazone's own records mean nothing to users.
+            let changes = if batch.zone == metazone_name() { Vec::new() } else { self.changes(batch) };
             let stated = Some(Arc::new(Stated { is_retry: true, ..Stated::default() }.after(batch)));
             let detail = Detail { repeated: true, changes, stated, ..Detail::default() };
             PartResult { zone: batch.zone.clone(), changed: false, detail }
@@ -121,7 +121,7 @@ impl NodeState {
             let now = detailed(self, &zone, changed, detail);
             (zone, now)
         });
-        detailed(self, &catalog_name(), changed, Detail { parts: parts.collect(), ..detail })
+        detailed(self, &metazone_name(), changed, Detail { parts: parts.collect(), ..detail })
     }
 }
 
@@ -131,7 +131,7 @@ fn may_follow(parts: &[Part]) -> bool {
 
 impl Draft<'_> {
     fn stage(&mut self, parts: &[Part], mut policies: BlockingDraft) -> Result<(), CommandError> {
-        let mut catalog = CatalogDraft::default();
+        let mut metazone = MetazoneDraft::default();
         let zones = self.state.served();
 
         let (mut entries, mut seen) = (self.state.entry_draft(&zones, &self.by.source), BTreeSet::new());
@@ -147,24 +147,24 @@ impl Draft<'_> {
                     Err(CommandError::NoSuchZone(zone.clone()))
                 }
                 Part::Notes { zone, remove, add } if self.state.is_new(zone) && add.is_empty() => {
-                    catalog.change_notes(zone, remove, add);
+                    metazone.change_notes(zone, remove, add);
                     entries
                         .apply(&self.state.leftover_rules(zone, remove, self.dry_run))
                         .map_err(CommandError::Decision)
                 }
                 Part::Notes { zone, remove, add } => {
-                    catalog.change_notes(zone, remove, add);
-                    self.results.push(PartResult { zone: catalog_name(), changed: true, detail: Detail::default() });
+                    metazone.change_notes(zone, remove, add);
+                    self.results.push(PartResult { zone: metazone_name(), changed: true, detail: Detail::default() });
                     Ok(())
                 }
                 Part::Unmirror(origin) => {
-                    self.state.replica.draft_adoption(&mut catalog, origin);
+                    self.state.replica.draft_adoption(&mut metazone, origin);
                     Ok(())
                 }
                 Part::Delete(_) if self.state.is_outdated_deletion(&zone, &self.by.source) => Ok(()),
                 // No version has arrived from the primary, but another node may be transferring one.
                 Part::Delete(_) if self.state.is_new(&zone) && parts.iter().any(|it| stops_following(it, &zone)) => {
-                    self.state.replica.draft_early_deletion(&mut catalog, &zone);
+                    self.state.replica.draft_early_deletion(&mut metazone, &zone);
                     self.results.push(PartResult { zone: zone.clone(), changed: true, detail: Detail::default() });
                     Ok(())
                 }
@@ -183,34 +183,34 @@ impl Draft<'_> {
                         declare.check_creation().and_then(|()| self.state.check_new_overlay(content, needs_base));
                     let restoration = self.state.restoration(content, Recreation::Deployment);
                     entries.apply(&restoration)?;
-                    checked.and_then(|()| self.create(&mut catalog, content, &BTreeSet::from([zone.clone()])))
+                    checked.and_then(|()| self.create(&mut metazone, content, &BTreeSet::from([zone.clone()])))
                 }
-                Part::Create(content) => self.create(&mut catalog, content, &BTreeSet::new()),
+                Part::Create(content) => self.create(&mut metazone, content, &BTreeSet::new()),
                 Part::Restore(content) => {
                     entries.apply(&self.state.restoration(content, Recreation::Undo))?;
-                    self.create(&mut catalog, content, &BTreeSet::new())
+                    self.create(&mut metazone, content, &BTreeSet::new())
                 }
                 Part::Delete(_) => {
                     entries.apply(&self.state.deletion(&zone))?;
-                    self.delete(&mut catalog, &zone)
+                    self.delete(&mut metazone, &zone)
                 }
             };
             staged.map_err(|reason| in_part(parts, &zone, reason))?;
         }
-        self.finish(parts, catalog, entries, policies)
+        self.finish(parts, metazone, entries, policies)
     }
 
-    /// Stages the changes of the policy zones and of the catalog that the parts have drafted.
+    /// Stages the changes of the policy zones and of the metazone that the parts have drafted.
     fn finish(
         &mut self,
         parts: &[Part],
-        mut catalog: CatalogDraft,
+        mut metazone: MetazoneDraft,
         mut entries: EntryDraft<'_>,
         policies: BlockingDraft,
     ) -> Result<(), CommandError> {
         for zone in parts.iter().filter_map(Part::blocking_change).filter_map(zone_of_removed) {
             if self.state.is_new(&zone) {
-                self.state.replica.draft_early_deletion(&mut catalog, &zone);
+                self.state.replica.draft_early_deletion(&mut metazone, &zone);
             }
         }
         let policy_edits = policies.finish(&mut entries.rows)?;
@@ -222,21 +222,21 @@ impl Draft<'_> {
             self.log_policy_change(self.by.source.clone().or_noted(policy_note.clone()))?;
         }
         let (edits, note) =
-            entries.finish().map_err(|refused| in_part(parts, &catalog_name(), CommandError::Decision(refused)))?;
+            entries.finish().map_err(|refused| in_part(parts, &metazone_name(), CommandError::Decision(refused)))?;
         let is_requested = !edits.is_empty() && parts.iter().any(|part| part.entry_change().is_some());
-        catalog.extend(edits);
+        metazone.extend(edits);
         if is_requested {
             let detail = Detail { said: vec![ChangeOutcome::Done(format!("{note}\n"))], ..Detail::default() };
-            self.results.push(PartResult { zone: catalog_name(), changed: true, detail });
-            catalog.note(note);
+            self.results.push(PartResult { zone: metazone_name(), changed: true, detail });
+            metazone.note(note);
         } else {
-            catalog.note(policy_note);
+            metazone.note(policy_note);
         }
-        if !catalog.is_empty() {
-            catalog.rename(&self.by.source.note);
-            let staged = self.state.replica.stage_draft(catalog, self.by.clone());
+        if !metazone.is_empty() {
+            metazone.rename(&self.by.source.note);
+            let staged = self.state.replica.stage_draft(metazone, self.by.clone());
             // It comes first, because it creates zones.
-            self.staged.insert(0, staged.map_err(|error| refusal(error, &catalog_name()))?);
+            self.staged.insert(0, staged.map_err(|error| refusal(error, &metazone_name()))?);
         }
         Ok(())
     }
@@ -277,22 +277,22 @@ impl Draft<'_> {
 
     fn create(
         &mut self,
-        catalog: &mut CatalogDraft,
+        metazone: &mut MetazoneDraft,
         content: &Zone,
         deployed: &BTreeSet<Name>,
     ) -> Result<(), CommandError> {
         let zone = content.origin().clone();
         self.state.check_new_zone(content)?;
         self.state.refuse_secondary(&zone)?;
-        let drafted = self.state.replica.draft_creation(catalog, std::slice::from_ref(content), deployed);
+        let drafted = self.state.replica.draft_creation(metazone, std::slice::from_ref(content), deployed);
         drafted.map_err(|error| refusal(error, &zone))?;
         let detail = Detail { created: true, ..Detail::default() };
         self.results.push(PartResult { zone, changed: true, detail });
         Ok(())
     }
 
-    fn delete(&mut self, catalog: &mut CatalogDraft, zone: &Name) -> Result<(), CommandError> {
-        self.state.replica.draft_deletion(catalog, zone).map_err(|error| refusal(error, zone))?;
+    fn delete(&mut self, metazone: &mut MetazoneDraft, zone: &Name) -> Result<(), CommandError> {
+        self.state.replica.draft_deletion(metazone, zone).map_err(|error| refusal(error, zone))?;
         let verb = if self.dry_run { "would be deleted" } else { "deleted" };
         let detail = Detail { said: vec![ChangeOutcome::Done(format!("zone {zone} {verb}\n"))], ..Detail::default() };
         self.results.push(PartResult { zone: zone.clone(), changed: true, detail });

@@ -74,10 +74,10 @@ impl NodeState {
 
     /// The command that stores a secondary zone again, if its first transfer had not seen the last serial of a deleted zone with its name.
     pub(super) fn repeated_transfer(&self, origin: &Name) -> Option<Command> {
-        let (zone, catalog) = (self.replica.serving(origin)?, self.replica.catalog());
+        let (zone, metazone) = (self.replica.serving(origin)?, self.replica.metazone());
         let id = zone.state().incarnation();
-        let is_only_version = catalog.of(origin).count() == 1;
-        (catalog.is_mirrored(id) && is_only_version && self.replica.held_back().contains(origin)).then(|| {
+        let is_only_version = metazone.of(origin).count() == 1;
+        (metazone.is_mirrored(id) && is_only_version && self.replica.held_back().contains(origin)).then(|| {
             Command::Replace {
                 content: Box::new(zone.snapshot().to_content().into()),
                 from: WholeSource::PrimaryAnew,
@@ -90,8 +90,8 @@ impl NodeState {
 
     /// Whether a consumed catalog would delete a zone that has been adopted or deleted meanwhile.
     pub(super) fn is_outdated_deletion(&self, origin: &Name, source: &EditSource) -> bool {
-        let catalog = self.replica.catalog();
-        let is_mirrored = || catalog.of(origin).map(|it| catalog.is_mirrored(it.incarnation)).min() == Some(true);
+        let metazone = self.replica.metazone();
+        let is_mirrored = || metazone.of(origin).map(|it| metazone.is_mirrored(it.incarnation)).min() == Some(true);
         source.origin == EditOrigin::Transfer && !is_mirrored()
     }
 

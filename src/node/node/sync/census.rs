@@ -66,8 +66,8 @@ impl Synchronisation {
     /// A version by which a member can notice that it lags: the latest one, or that of any zone.
     fn sample_point(&self, state: &mut NodeState) -> Option<Point> {
         self.last_point.filter(|_| state.rng.random()).or_else(|| {
-            let listed = state.replica.catalog().members().map(|member| member.incarnation);
-            let incarnation = listed.chain([state.replica.catalog_id()]).choose(&mut state.rng)?;
+            let listed = state.replica.metazone().members().map(|member| member.incarnation);
+            let incarnation = listed.chain([state.replica.metazone_id()]).choose(&mut state.rng)?;
             let zone = state.replica.get(incarnation)?.state();
             Some((incarnation, zone.serial(), zone.version().hash()))
         })

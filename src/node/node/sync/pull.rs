@@ -270,7 +270,7 @@ impl Synchronisation {
         self.go_on(state, peer, session, SessionStep::Pull(wants), request);
     }
 
-    /// Requests the next incarnations in which the peer is ahead: the catalog first, then the zones that it lists.
+    /// Requests the next incarnations in which the peer is ahead: the metazone first, then the zones that it lists.
     fn pull_next(&mut self, state: &mut NodeState, peer: SocketAddr, mut session: Session) {
         if !state.bootstrap.is_done() && !session.initialised {
             // Neither node has zones that the other could use.
@@ -297,14 +297,14 @@ impl Synchronisation {
             if session.compared {
                 return self.finish(state, peer, session);
             }
-            let catalog = state.replica.catalog_id();
+            let metazone = state.replica.metazone_id();
             let behind: Vec<&Summary> = session.theirs.iter().filter(|theirs| state.is_behind(theirs)).collect();
-            if behind.iter().any(|theirs| theirs.incarnation == catalog) {
-                if !state.accepts(catalog) {
+            if behind.iter().any(|theirs| theirs.incarnation == metazone) {
+                if !state.accepts(metazone) {
                     self.postponed.insert(peer);
                     return;
                 }
-                session.todo.push_back(catalog);
+                session.todo.push_back(metazone);
                 continue;
             }
             session.todo = behind

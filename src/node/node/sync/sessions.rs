@@ -1,6 +1,6 @@
 //! Sessions, in which this node fetches what it lacks from a peer: one for each peer, one request at a time.
 //!
-//! A session compares the versions of all zones, fetches the catalog if the peer's is newer, and then every listed zone
+//! A session compares the versions of all zones, fetches the metazone if the peer's is newer, and then every listed zone
 //! in which the peer is ahead: as batches, or as a whole state in chunks. It may end at any point without loss, because
 //! everything applied so far stays, and the next session compares again.
 
@@ -39,7 +39,7 @@ pub(super) struct Session {
     pub(super) todo: VecDeque<IncarnationId>,
     /// Incarnations of which this node has wrong content at the same version; see [`super::repair`].
     pub(super) repairs: VecDeque<IncarnationId>,
-    /// Whether the listed zones have been compared, after the catalog.
+    /// Whether the listed zones have been compared, after the metazone.
     pub(super) compared: bool,
     /// Whether the peer has compared its zones with the cluster's, or has started the cluster.
     pub(super) initialised: bool,

@@ -360,7 +360,7 @@ fn a_zone_deleted_elsewhere_leaves_the_highest_serial_that_any_node_served() {
     let stubs: Vec<u64> = world
         .nodes
         .iter()
-        .map(|node| node.replica().catalog().stub(&name("corp.example.")).expect("a stub").serial)
+        .map(|node| node.replica().metazone().stub(&name("corp.example.")).expect("a stub").serial)
         .collect();
     assert_eq!(stubs, [21; 3]);
     let command = Command::Create {
@@ -411,7 +411,7 @@ fn a_thousand_zones_take_a_few_round_trips() {
     world.join(Kept::default());
     world.pass(5_000);
     assert_eq!(world.roots()[0], world.roots()[1]);
-    assert_eq!(world.nodes[1].served().len(), 1 + 1 + 1000, "the catalog and the first zone are there too");
+    assert_eq!(world.nodes[1].served().len(), 1 + 1 + 1000, "the metazone and the first zone are there too");
     let pulls = world.requests.iter().filter(|(at, request)| *at == 1 && matches!(request, Request::Pull(_))).count();
     assert!((1..10).contains(&pulls), "{pulls} pulls");
 }

@@ -75,7 +75,7 @@ impl World {
     }
 
     fn incarnations(&self, at: usize) -> Vec<IncarnationId> {
-        self.nodes[at].replica().catalog().of(&name(LIST)).map(|listed| listed.incarnation).collect()
+        self.nodes[at].replica().metazone().of(&name(LIST)).map(|listed| listed.incarnation).collect()
     }
 }
 

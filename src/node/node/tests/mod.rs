@@ -166,7 +166,7 @@ fn a_preview_of_the_files_is_served_before_anything_is_imported() {
     let files = vec![content("corp.example.").into()];
     let effects = handle(&mut node, Event::FilesPreview(files.clone()));
     assert!(effects.iter().any(|effect| matches!(effect, Effect::Publish(zones) if zones.get(&zone).is_some())));
-    assert!(node.state.replica.catalog().of(&zone).next().is_none());
+    assert!(node.state.replica.metazone().of(&zone).next().is_none());
     handle(&mut node, Event::Files(files));
     assert!(node.state.replica.serving(&zone).is_some());
 }

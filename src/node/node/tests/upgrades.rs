@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use grapevine_configuration::system_tables::{LEVEL, LOWEST_LEVEL};
 use grapevine_dns::codec::PROTOCOL;
-use grapevine_replication::{Facts, NoteKind, catalog_notes};
+use grapevine_replication::{Facts, NoteKind, metazone_notes};
 
 use super::world::{World, ZONE, a, name};
 use super::*;
@@ -113,5 +113,5 @@ fn a_starting_node_replaces_the_records_of_a_legacy_alias_by_an_observation() {
         Vec::from_iter(observations.iter().flat_map(|it| &it.addresses).map(ToString::to_string)),
         ["192.0.2.1"]
     );
-    assert_eq!((world.records(0).len(), catalog_notes(&served, NoteKind::Alias)), (1, Vec::new()));
+    assert_eq!((world.records(0).len(), metazone_notes(&served, NoteKind::Alias)), (1, Vec::new()));
 }

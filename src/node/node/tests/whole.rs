@@ -77,10 +77,10 @@ impl World {
         })
     }
 
-    /// Runs until every node serves this version, and the catalog lists no other.
+    /// Runs until every node serves this version, and the metazone lists no other.
     fn agree_on(&mut self, expected: &Zone) {
         self.run_until(|world| {
-            let one_incarnation = |at: usize| world.nodes[at].replica().catalog().of(&name(ZONE)).count() == 1;
+            let one_incarnation = |at: usize| world.nodes[at].replica().metazone().of(&name(ZONE)).count() == 1;
             world.is_equal() && (0..world.nodes.len()).all(|at| world.serves(at, expected) && one_incarnation(at))
         });
     }
@@ -98,7 +98,7 @@ fn a_signed_version_takes_the_place_of_the_zone_on_every_node_with_its_own_seria
     assert!(world.command(2, replace(signed(2030, 6, 2))).expect("it is accepted").changed);
     world.agree_on(&signed(2030, 6, 2));
     assert!(!world.command(0, replace(signed(2030, 6, 2))).expect("it is served already").changed);
-    assert!(world.nodes.iter().all(|node| node.replica().catalog().stub(&name(ZONE)).is_none()));
+    assert!(world.nodes.iter().all(|node| node.replica().metazone().stub(&name(ZONE)).is_none()));
 }
 
 #[test]
@@ -141,8 +141,8 @@ fn a_pushed_version_is_served_although_only_its_listing_has_arrived_from_another
     let (mut world, pushed) = (World::new(2), signed(21, 9, 1));
     world.cut = true;
     world.command(0, replace(pushed.clone())).expect("it is accepted");
-    let have = world.nodes[1].replica().catalog_zone().state().version();
-    for batch in world.nodes[0].replica().catalog_zone().delta(have).expect("the edits are recent") {
+    let have = world.nodes[1].replica().metazone_zone().state().version();
+    for batch in world.nodes[0].replica().metazone_zone().delta(have).expect("the edits are recent") {
         let changed = world.nodes[1].state.replica.ingest(batch);
         world.nodes[1].state.changes.push_back((changed, Some(world.addresses[0])));
     }
@@ -153,7 +153,7 @@ fn a_pushed_version_is_served_although_only_its_listing_has_arrived_from_another
 }
 
 #[test]
-fn of_two_versions_pushed_at_once_the_higher_serial_is_served_everywhere_and_the_other_leaves_the_catalog() {
+fn of_two_versions_pushed_at_once_the_higher_serial_is_served_everywhere_and_the_other_leaves_the_metazone() {
     let mut world = World::new(3);
     world.cut = true;
     let answers = world.command_all(vec![(0, replace(signed(21, 9, 1))), (1, replace(signed(22, 5, 2)))]);
@@ -339,6 +339,6 @@ fn a_crash_before_a_new_version_is_stored_leaves_the_old_one_and_after_it_the_ne
         assert!(replaced.eq(told), "the history tells what the crash kept from it");
         world.release_disk(0);
         assert!(world.serves(0, &expected));
-        assert_eq!(world.nodes[0].replica().catalog().of(&name(ZONE)).count(), 1);
+        assert_eq!(world.nodes[0].replica().metazone().of(&name(ZONE)).count(), 1);
     }
 }

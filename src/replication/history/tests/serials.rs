@@ -23,7 +23,7 @@ impl Bench {
     /// Another node with the same zone.
     fn sibling(&self, actor: u8) -> Bench {
         let mut other = Bench::new(actor);
-        other.replica.merge(self.replica.get(self.replica.catalog_id()).expect("the catalog").state().chunks());
+        other.replica.merge(self.replica.get(self.replica.metazone_id()).expect("the metazone").state().chunks());
         other.take(self.state());
         other
     }

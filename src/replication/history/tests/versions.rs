@@ -110,7 +110,7 @@ fn versions_of_a_deleted_incarnation_are_found_from_the_next_and_all_its_records
 fn a_version_before_a_whole_state_from_a_member_is_found_and_one_that_was_served_elsewhere_is_not() {
     let mut bench = Bench::with_zone(1);
     let mut other = Bench::new(2);
-    other.replica.merge(bench.replica.get(bench.replica.catalog_id()).expect("the catalog").state().chunks());
+    other.replica.merge(bench.replica.get(bench.replica.metazone_id()).expect("the metazone").state().chunks());
     other.take(bench.state());
     bench.edit(&[add("here", 1, 60)]);
     let here = bench.now();

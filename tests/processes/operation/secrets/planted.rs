@@ -18,7 +18,7 @@ use crate::resolver::encrypted::certify;
 use crate::support::client::dig;
 use crate::support::harness::*;
 
-pub(super) const CATALOG: &str = "catalog.grapevine.invalid.";
+pub(super) const METAZONE: &str = "catalog.grapevine.invalid.";
 /// A client of the group `kids`.
 const CHILD: &str = "127.0.0.31";
 const TSIG_SECRET: &str = "c2VjcmV0LXRzaWctMTIzNDU=";
@@ -82,7 +82,7 @@ impl Planted {
         planted.plant_sources(web);
         planted.plant_restricted_data();
         let serial = |zone| (zone, planted.node.zone(zone).expect("the zone")["serial"].as_u64().expect("a number"));
-        planted.serials = [serial(ORIGIN), serial("rpz"), serial("kids.group"), (CATALOG, 2)].into();
+        planted.serials = [serial(ORIGIN), serial("rpz"), serial("kids.group"), (METAZONE, 2)].into();
         planted
     }
 
@@ -205,7 +205,7 @@ impl Planted {
 
     /// Values for the names in routes and queries.
     pub(super) fn names(&self) -> Vec<String> {
-        let internal = ["person", "token", "setting"].map(|kind| format!("{kind}.ext.{CATALOG}"));
+        let internal = ["person", "token", "setting"].map(|kind| format!("{kind}.ext.{METAZONE}"));
         let aliases = ["to-catalog", "to-policy", "flattened"].map(|label| format!("{label}.{ORIGIN}"));
         let others =
             ["paid", "paid.rpz-list.rpz", "kids.rpz-group.rpz", "games.example", "nas.lan.rpz"].map(str::to_owned);

@@ -6,7 +6,7 @@ use data_encoding::BASE64;
 use serde_json::{Value, json};
 
 use super::filled;
-use super::planted::{CATALOG, Planted};
+use super::planted::{METAZONE, Planted};
 use crate::support::harness::*;
 
 /// The paths and bodies of the requests for a route. `None` if only administrators may use the route, and it names no file.
@@ -36,14 +36,14 @@ pub(super) fn hostile(planted: &Planted, scope: &str, (method, route): (&str, &s
             .map(|(zone, serial)| (format!("{}?{}", filled(route, zone), query(*serial)), body.clone()))
             .collect()
     };
-    let harmless = || vec![at(CATALOG, Value::Null), at("scratch.test.", Value::Null)];
+    let harmless = || vec![at(METAZONE, Value::Null), at("scratch.test.", Value::Null)];
     Some(match (method, route.trim_start_matches("/v1/").trim_start_matches("/api/v1/servers/localhost/")) {
         ("POST", "zones/{origin}/records") => {
             let aliases = format!(
-                "to-catalog CNAME person.ext.{CATALOG}\nto-policy CNAME kids.rpz-group.rpz.\nflattened ALIAS nas.lan.rpz."
+                "to-catalog CNAME person.ext.{METAZONE}\nto-policy CNAME kids.rpz-group.rpz.\nflattened ALIAS nas.lan.rpz."
             );
             let removals =
-                [(CATALOG, "person.ext"), (CATALOG, "token.ext"), ("rpz", "kids.rpz-group"), ("rpz", "paid.rpz-list")];
+                [(METAZONE, "person.ext"), (METAZONE, "token.ext"), ("rpz", "kids.rpz-group"), ("rpz", "paid.rpz-list")];
             let removals =
                 removals.map(|(zone, name)| at(zone, json!({"verb": "delete", "lines": name, "dry_run": true})));
             let lines = list_lines().map(|lines| at("rpz", json!({"verb": "add", "lines": lines})));
@@ -79,12 +79,12 @@ pub(super) fn hostile(planted: &Planted, scope: &str, (method, route): (&str, &s
         ("POST", "zones/{origin}/rollback") => in_each(&|_| "serial=1&dry_run".to_owned(), Value::Null),
         ("POST", "zones/{origin}/undo") => in_each(&|serial| format!("serial={serial}&dry_run"), Value::Null),
         ("POST", "zones/{origin}/drop") => in_each(&|_| "incarnation=0".to_owned(), Value::Null),
-        ("POST", "zones/{origin}/approve") => vec![at("including.test", Value::Null), at(CATALOG, Value::Null)],
+        ("POST", "zones/{origin}/approve") => vec![at("including.test", Value::Null), at(METAZONE, Value::Null)],
         ("POST", "zones/{origin}/delete" | "zones/{origin}/reject" | "zones/{id}/cryptokeys")
         | ("PUT", "zones/{id}/notify" | "zones/{id}/rectify")
         | ("DELETE", "zones/{id}") => harmless(),
         ("POST", "zones/{origin}/block" | "zones/{origin}/allow" | "zones/{origin}/unblock") => {
-            [CATALOG, "rpz", "kids.group"]
+            [METAZONE, "rpz", "kids.group"]
                 .map(|zone| at(zone, json!({"names": ["person.ext", "other.example"]})))
                 .into()
         }
@@ -93,14 +93,14 @@ pub(super) fn hostile(planted: &Planted, scope: &str, (method, route): (&str, &s
             let raw = list_lines().map(|lines| json!({"records": {"zone": "rpz", "verb": "add", "lines": lines}}));
             let declared =
                 list_lines().map(|line| json!({"declare": {"zone": "rpz", "content": format!("{apex}{line}")}}));
-            let emptied = [json!({"group": {"name": "kids", "clients": ["192.0.2.9"]}}), json!({"delete": CATALOG})];
+            let emptied = [json!({"group": {"name": "kids", "clients": ["192.0.2.9"]}}), json!({"delete": METAZONE})];
             let dry = emptied.map(|change| json!({"changes": [change], "dry_run": true}));
             here(typed.chain(raw).chain(declared).map(|change| json!({"changes": [change]})).chain(dry).collect())
         }
         ("POST", "undo") => here((1..60).map(|number| json!({"number": number, "dry_run": true})).collect()),
         ("POST", "zones/{id}/metadata") | ("PUT" | "DELETE", "zones/{id}/metadata/{kind}") => {
             let path = |zone| filled(&route.replace("{kind}", "ALLOW-AXFR-FROM"), zone);
-            [CATALOG, "rpz"]
+            [METAZONE, "rpz"]
                 .map(|zone| (path(zone), json!({"kind": "ALLOW-AXFR-FROM", "metadata": ["0.0.0.0/0"]})))
                 .into()
         }
@@ -133,7 +133,7 @@ pub(super) fn hostile(planted: &Planted, scope: &str, (method, route): (&str, &s
                 .collect(),
         ),
         ("PATCH", "zones/{id}") => list_rrsets().map(|rrsets| at("rpz.", json!({"rrsets": rrsets}))).collect(),
-        ("PUT", "zones/{id}") => vec![at(CATALOG, json!({"account": "x"}))],
+        ("PUT", "zones/{id}") => vec![at(METAZONE, json!({"account": "x"}))],
         _ => return None,
     })
 }

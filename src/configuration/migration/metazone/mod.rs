@@ -1,4 +1,4 @@
-//! The configuration as TXT records of the catalog: one RRset for each kind, with one text for each row.
+//! The configuration as TXT records of the metazone: one RRset for each kind, with one text for each row.
 //!
 //! These records are never copied into cells. They are translated whenever they are read, later changes override single fields
 //! of them, and only the removal of the row removes them. So a row keeps the dots of its record: the revocation of a token applies

@@ -1,4 +1,4 @@
-//! Changes of the catalog before they are staged: zones that are created and deleted, and entries of the cluster. Several of them can be one
+//! Changes of the metazone before they are staged: zones that are created and deleted, and entries of the cluster. Several of them can be one
 //! edit.
 
 use std::collections::BTreeSet;
@@ -9,28 +9,28 @@ use crate::notes::{change_notes, remove_notes};
 use crate::stage::above;
 use crate::state::ZoneState;
 use crate::zone_replica::ZoneReplica;
-use crate::{Author, Catalog, ListedZone, Replica, StageError, Staged, Stub, ZoneNote};
+use crate::{Author, Metazone, ListedZone, Replica, StageError, Staged, Stub, ZoneNote};
 
-/// Changes that become one edit of the catalog.
+/// Changes that become one edit of the metazone.
 #[derive(Clone, Debug, Default)]
-pub struct CatalogDraft {
+pub struct MetazoneDraft {
     changes: Vec<Change>,
     created: Vec<ZoneReplica>,
     /// A note about each change, for the history.
     notes: Vec<String>,
-    /// The lowest serial of the catalog after the edit.
+    /// The lowest serial of the metazone after the edit.
     serial: Option<u32>,
 }
 
-impl CatalogDraft {
+impl MetazoneDraft {
     /// Changes of rows or observations.
-    pub fn of_entries(changes: Vec<Change>) -> CatalogDraft {
-        CatalogDraft { changes, ..CatalogDraft::default() }
+    pub fn of_entries(changes: Vec<Change>) -> MetazoneDraft {
+        MetazoneDraft { changes, ..MetazoneDraft::default() }
     }
 
-    /// Only raises the catalog's serial.
-    pub fn of_serial(serial: u32) -> CatalogDraft {
-        CatalogDraft { serial: Some(serial), ..CatalogDraft::default() }
+    /// Only raises the metazone's serial.
+    pub fn of_serial(serial: u32) -> MetazoneDraft {
+        MetazoneDraft { serial: Some(serial), ..MetazoneDraft::default() }
     }
 
     /// Whether there is nothing to change.
@@ -67,7 +67,7 @@ impl Replica {
     /// the same name.
     pub fn draft_creation(
         &self,
-        draft: &mut CatalogDraft,
+        draft: &mut MetazoneDraft,
         contents: &[Zone],
         deployed: &BTreeSet<Name>,
     ) -> Result<(), StageError> {
@@ -76,8 +76,8 @@ impl Replica {
             let (generation, zone) = self.next_incarnation(content)?;
             let (origin, incarnation) = (content.origin().clone(), zone.state().incarnation());
             let member = ListedZone { origin, generation, incarnation };
-            draft.changes.extend(Catalog::list(&member));
-            draft.changes.extend(deployed.contains(&member.origin).then(|| Catalog::list_as_deployed(&member)));
+            draft.changes.extend(Metazone::list(&member));
+            draft.changes.extend(deployed.contains(&member.origin).then(|| Metazone::list_as_deployed(&member)));
             draft.created.push(zone);
         }
         draft.note(match contents {
@@ -96,48 +96,48 @@ impl Replica {
     }
 
     /// Deletes all incarnations of a zone on every node.
-    pub fn draft_deletion(&self, draft: &mut CatalogDraft, origin: &Name) -> Result<(), StageError> {
-        let generation = self.catalog().of(origin).map(|member| member.generation).max();
+    pub fn draft_deletion(&self, draft: &mut MetazoneDraft, origin: &Name) -> Result<(), StageError> {
+        let generation = self.metazone().of(origin).map(|member| member.generation).max();
         let generation = generation.ok_or(StageError::NoSuchZone)?;
         let serial = self.serving(origin).map_or(0, |zone| zone.state().serial());
         // A concurrent incarnation can have counted more wraps and falls, and so have the higher 64-bit serial.
         let is_overtaken =
             |last: &u64| *last > serial && serial > 0 && serial_gt(served_serial(serial), served_serial(*last));
-        let overtaken = self.catalog().deleted_serial(origin).filter(is_overtaken);
+        let overtaken = self.metazone().deleted_serial(origin).filter(is_overtaken);
         let serial = overtaken.map_or(serial, |last| above(last, served_serial(serial)));
-        draft.changes.extend(self.catalog().delist(origin, Stub { generation, serial }));
-        draft.changes.extend(remove_notes(self.catalog_state(), origin));
+        draft.changes.extend(self.metazone().delist(origin, Stub { generation, serial }));
+        draft.changes.extend(remove_notes(self.metazone_state(), origin));
         draft.changes.extend(self.remove_copy_notes(origin));
         draft.note(format!("zone {origin} deleted"));
         Ok(())
     }
 
     /// Notes the deletion of a zone that is not listed, because another node may be creating it.
-    pub fn draft_early_deletion(&self, draft: &mut CatalogDraft, origin: &Name) {
+    pub fn draft_early_deletion(&self, draft: &mut MetazoneDraft, origin: &Name) {
         draft
             .changes
-            .extend(self.catalog().delist(origin, Stub { generation: self.next_generation(origin), serial: 0 }));
+            .extend(self.metazone().delist(origin, Stub { generation: self.next_generation(origin), serial: 0 }));
     }
 
     /// Cancels such a deletion for a zone that was created concurrently.
-    pub fn draft_cancelled_deletion(&self, origin: &Name) -> CatalogDraft {
-        let mut draft = CatalogDraft::of_entries(self.catalog().remove_stubs(origin));
+    pub fn draft_cancelled_deletion(&self, origin: &Name) -> MetazoneDraft {
+        let mut draft = MetazoneDraft::of_entries(self.metazone().remove_stubs(origin));
         draft.note(format!("zone {origin} kept for its new group"));
         draft
     }
 
-    /// The edit that makes these changes of the catalog again. It keeps the zones that they list.
-    pub(super) fn draft_repetition(&self, changes: Vec<Change>) -> CatalogDraft {
+    /// The edit that makes these changes of the metazone again. It keeps the zones that they list.
+    pub(super) fn draft_repetition(&self, changes: Vec<Change>) -> MetazoneDraft {
         let listed = changes.iter().filter_map(|change| match change {
-            Change::Add(record) => self.get(Catalog::member(&record.owner, record.rtype, &record.rdata)?.incarnation),
+            Change::Add(record) => self.get(Metazone::member(&record.owner, record.rtype, &record.rdata)?.incarnation),
             _ => None,
         });
-        CatalogDraft { created: listed.cloned().collect(), changes, ..CatalogDraft::default() }
+        MetazoneDraft { created: listed.cloned().collect(), changes, ..MetazoneDraft::default() }
     }
 
     /// Stages the edit.
-    pub fn stage_draft(&mut self, draft: CatalogDraft, by: Author) -> Result<Staged, StageError> {
-        let CatalogDraft { changes, mut created, notes, serial } = draft;
+    pub fn stage_draft(&mut self, draft: MetazoneDraft, by: Author) -> Result<Staged, StageError> {
+        let MetazoneDraft { changes, mut created, notes, serial } = draft;
         // A repetition can list zones that are still stored.
         created.retain(|zone| self.get(zone.state().incarnation()).is_none());
         // Only the entry of the configuration may describe all parts. Without one, the entry of each zone describes itself.
@@ -148,7 +148,7 @@ impl Replica {
             }
             _ => notes.join(", "),
         };
-        let mut staged = self.stage_catalog_with(&changes, serial, by.noting(note))?;
+        let mut staged = self.stage_metazone_with(&changes, serial, by.noting(note))?;
         staged.writes.extend(created.iter_mut().map(|zone| zone.checkpoint(None)));
         staged.created = created;
         Ok(staged)
@@ -164,17 +164,17 @@ impl Replica {
         actor: crate::ActorId,
         wall_ms: u64,
     ) -> Result<Staged, StageError> {
-        if self.is_catalog_staged() {
+        if self.is_metazone_staged() {
             return Err(StageError::Busy);
         }
-        let mut draft = CatalogDraft::default();
+        let mut draft = MetazoneDraft::default();
         self.draft_creation(&mut draft, contents, deployed)?;
         self.stage_draft(draft, Author { source: source.clone(), actor, wall_ms })
     }
 
     /// Stages the deletion of all incarnations of a zone on every node.
     pub fn stage_delete(&mut self, origin: &Name, by: Author) -> Result<Staged, StageError> {
-        let mut draft = CatalogDraft::default();
+        let mut draft = MetazoneDraft::default();
         self.draft_deletion(&mut draft, origin)?;
         self.stage_draft(draft, by)
     }

@@ -1,7 +1,7 @@
-//! The catalog: a zone that lists the cluster's zones (RFC 9432) and replicates like any other.
+//! The metazone: a zone that lists the cluster's zones (RFC 9432) and replicates like any other.
 //!
-//! A listed zone is `g<generation>-<incarnation>.zones.<catalog> PTR <origin>`. A deleted zone leaves a stub,
-//! `<hash>.deleted.ext.<catalog> TXT <origin> <generation> <serial>`, so that a zone created again continues above its
+//! A listed zone is `g<generation>-<incarnation>.zones.<metazone> PTR <origin>`. A deleted zone leaves a stub,
+//! `<hash>.deleted.ext.<metazone> TXT <origin> <generation> <serial>`, so that a zone created again continues above its
 //! serial, and no old data returns. A zone created by a deployment has a `deployed.ext` property.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,14 +10,14 @@ use std::sync::LazyLock;
 use grapevine_dns::zone::rdata::{self, txt};
 use grapevine_dns::zone::{
     Change, Name, NameEntry, Rdata, Record, RecordKey, RecordType, RrsetBuf, Soa, Zone, ZoneContent, ZoneSet,
-    catalog_name, is_wire_at_or_below,
+    metazone_name, is_wire_at_or_below,
 };
 use smallvec::SmallVec;
 
 use crate::state::ZoneState;
 use crate::{ActorId, IncarnationId};
 
-/// The TTL of the catalog's records. Nobody resolves them, so it is 0 as RFC 9432 §3 recommends.
+/// The TTL of the metazone's records. Nobody resolves them, so it is 0 as RFC 9432 §3 recommends.
 pub(super) const TTL: u32 = 0;
 
 /// The highest generation or serial that is accepted. Neither is ever reached.
@@ -28,7 +28,7 @@ const DEPLOYED: &[u8] = b"deployed";
 /// The label of the property for zones that follow a primary outside the cluster.
 const MIRRORED: &[u8] = b"mirrored";
 
-/// A zone that the catalog lists.
+/// A zone that the metazone lists.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct ListedZone {
     /// The zone's name.
@@ -90,42 +90,42 @@ impl NoteKind {
 }
 
 /// The notes of one kind in the published zones, in a fixed order.
-pub fn catalog_notes(zones: &ZoneSet, kind: NoteKind) -> Vec<String> {
+pub fn metazone_notes(zones: &ZoneSet, kind: NoteKind) -> Vec<String> {
     texts_at(zones, &kind.owner())
 }
 
-/// The texts of the TXT records at a name of the published catalog.
+/// The texts of the TXT records at a name of the published metazone.
 pub(super) fn texts_at(zones: &ZoneSet, owner: &Name) -> Vec<String> {
-    let texts = zones.get(&catalog_name()).and_then(|catalog| catalog.rrset(owner, RecordType::TXT));
+    let texts = zones.get(&metazone_name()).and_then(|metazone| metazone.rrset(owner, RecordType::TXT));
     texts.into_iter().flat_map(|rrset| rrset.rdatas()).filter_map(rdata::joined_strings).collect()
 }
 
 /// Those that concern some zones. A note begins with the name of its zone.
-pub fn catalog_notes_of(zones: &ZoneSet, kind: NoteKind, is_wanted: impl Fn(&Name) -> bool) -> Vec<String> {
+pub fn metazone_notes_of(zones: &ZoneSet, kind: NoteKind, is_wanted: impl Fn(&Name) -> bool) -> Vec<String> {
     let concerns =
         |text: &String| text.split(' ').next().and_then(|name| name.parse().ok()).is_some_and(|zone| is_wanted(&zone));
-    catalog_notes(zones, kind).into_iter().filter(concerns).collect()
+    metazone_notes(zones, kind).into_iter().filter(concerns).collect()
 }
 
-/// The zones that a version of the catalog lists.
-fn listed_zones(catalog: &Zone) -> impl Iterator<Item = ListedZone> {
+/// The zones that a version of the metazone lists.
+fn listed_zones(metazone: &Zone) -> impl Iterator<Item = ListedZone> {
     let read = |entry: NameEntry<'_>| {
         ListedZone::read(&entry.name(), &Rdata::new(entry.get(RecordType::PTR)?.rdatas().next()?))
     };
-    catalog.iter().filter_map(read)
+    metazone.iter().filter_map(read)
 }
 
 /// The zones that the cluster has, but this node does not serve yet.
 pub fn awaited_zones(zones: &ZoneSet) -> impl Iterator<Item = Name> {
-    let listed = zones.get(&catalog_name()).into_iter().flat_map(|catalog| listed_zones(catalog));
+    let listed = zones.get(&metazone_name()).into_iter().flat_map(|metazone| listed_zones(metazone));
     listed.map(|member| member.origin).filter(|origin| zones.get(origin).is_none())
 }
 
 /// The zones whose content comes from a primary.
 pub fn following_zones(zones: &ZoneSet) -> BTreeSet<Name> {
-    let Some(catalog) = zones.get(&catalog_name()) else { return BTreeSet::new() };
-    let is_mirrored = |member: &ListedZone| catalog.get(member.property(MIRRORED).owner.as_wire()).is_some();
-    let (mirrored, edited): (Vec<_>, Vec<_>) = listed_zones(catalog).partition(is_mirrored);
+    let Some(metazone) = zones.get(&metazone_name()) else { return BTreeSet::new() };
+    let is_mirrored = |member: &ListedZone| metazone.get(member.property(MIRRORED).owner.as_wire()).is_some();
+    let (mirrored, edited): (Vec<_>, Vec<_>) = listed_zones(metazone).partition(is_mirrored);
     let mut following = BTreeMap::<Name, u64>::new();
     for ListedZone { origin, generation, .. } in mirrored {
         following.entry(origin).and_modify(|newest| *newest = generation.max(*newest)).or_insert(generation);
@@ -140,7 +140,7 @@ pub fn following_zones(zones: &ZoneSet) -> BTreeSet<Name> {
 }
 
 /// The changes that remove and add notes of one kind.
-pub fn change_catalog_notes(kind: NoteKind, remove: &[String], add: &[String]) -> Vec<Change> {
+pub fn change_metazone_notes(kind: NoteKind, remove: &[String], add: &[String]) -> Vec<Change> {
     let key = |text: &String| RecordKey { owner: kind.owner(), rtype: RecordType::TXT, rdata: txt(&[text]) };
     replace_records(remove, add, key)
 }
@@ -151,9 +151,9 @@ pub(super) fn replace_records<T: PartialEq>(remove: &[T], add: &[T], key: impl F
     removed.chain(add.iter().map(|value| Change::Add(key(value).with_ttl(TTL)))).collect()
 }
 
-/// The content of the catalog.
+/// The content of the metazone.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Catalog {
+pub struct Metazone {
     members: BTreeMap<IncarnationId, ListedZone>,
     /// The incarnations of each name, sorted.
     by_origin: BTreeMap<Name, SmallVec<IncarnationId, 1>>,
@@ -167,8 +167,8 @@ pub struct Catalog {
     stubs: BTreeMap<Name, BTreeSet<Stub>>,
 }
 
-/// The first state of every catalog. It is the same on all nodes.
-pub fn catalog_genesis() -> ZoneState {
+/// The first state of every metazone. It is the same on all nodes.
+pub fn metazone_genesis() -> ZoneState {
     let invalid = Rdata::new(Name::parse_to_wire(b"invalid.", None).expect("a constant name"));
     let soa = Soa {
         ttl: TTL,
@@ -180,25 +180,25 @@ pub fn catalog_genesis() -> ZoneState {
         expire: 2_419_200,
         minimum: 0,
     };
-    let mut content = ZoneContent::new(catalog_name(), soa);
-    content.add(Record { owner: catalog_name(), rtype: RecordType::NS, ttl: TTL, rdata: invalid });
+    let mut content = ZoneContent::new(metazone_name(), soa);
+    content.add(Record { owner: metazone_name(), rtype: RecordType::NS, ttl: TTL, rdata: invalid });
     content.add(Record { owner: below("version"), rtype: RecordType::TXT, ttl: TTL, rdata: txt(&["2"]) });
     ZoneState::genesis(&Zone::from_content(&content), 1, 1)
 }
 
-impl Catalog {
-    /// Reads the whole catalog.
-    pub fn read(state: &ZoneState) -> Catalog {
-        let mut catalog = Catalog::default();
-        for block in state.live_blocks().filter(|block| Catalog::concerns_zones(block.owner())) {
+impl Metazone {
+    /// Reads the whole metazone.
+    pub fn read(state: &ZoneState) -> Metazone {
+        let mut metazone = Metazone::default();
+        for block in state.live_blocks().filter(|block| Metazone::concerns_zones(block.owner())) {
             let owner = Name::from_valid_wire(block.owner());
             for (rtype, set) in state.live_in(block).iter() {
                 for record in &set.records {
-                    catalog.take_in(&owner, rtype, &record.rdata);
+                    metazone.take_in(&owner, rtype, &record.rdata);
                 }
             }
         }
-        catalog
+        metazone
     }
 
     /// The number of listed incarnations.
@@ -350,9 +350,9 @@ impl Catalog {
         Some(incarnation)
     }
 
-    /// Adds a record of the catalog.
+    /// Adds a record of the metazone.
     pub(super) fn take_in(&mut self, owner: &Name, rtype: RecordType, rdata: &Rdata) {
-        if let Some(member) = Catalog::member(owner, rtype, rdata) {
+        if let Some(member) = Metazone::member(owner, rtype, rdata) {
             let listed = self.by_origin.entry(member.origin.clone()).or_default();
             if let Err(at) = listed.binary_search(&member.incarnation) {
                 listed.insert(at, member.incarnation);
@@ -371,9 +371,9 @@ impl Catalog {
         }
     }
 
-    /// Removes a listing or a property. `None` if the incarnation has former listings, so that the catalog must be read again.
+    /// Removes a listing or a property. `None` if the incarnation has former listings, so that the metazone must be read again.
     pub(super) fn take_out(&mut self, RecordKey { owner, rtype, rdata }: &RecordKey) -> Option<()> {
-        if let Some(ListedZone { origin, incarnation, .. }) = Catalog::member(owner, *rtype, rdata) {
+        if let Some(ListedZone { origin, incarnation, .. }) = Metazone::member(owner, *rtype, rdata) {
             self.former.iter().all(|former| former.incarnation != incarnation).then_some(())?;
             self.members.remove(&incarnation);
             self.by_origin.get_mut(&origin)?.retain(|listed| *listed != incarnation);
@@ -418,16 +418,16 @@ impl ListedZone {
 }
 
 /// Whether the cluster has deleted a zone of this name, according to the published zones; `None` if they lack the
-/// catalog.
+/// metazone.
 pub fn is_deleted(zones: &ZoneSet, origin: &Name) -> Option<bool> {
-    let catalog = zones.get(&catalog_name())?;
-    Some(catalog.get(stub_owner(origin).as_wire()).is_some())
+    let metazone = zones.get(&metazone_name())?;
+    Some(metazone.get(stub_owner(origin).as_wire()).is_some())
 }
 
-/// The notes about the deleted zones in a version of the catalog. They outlast the creation of another zone with the name.
-pub fn deleted_zones(catalog: &Zone) -> BTreeMap<Name, Stub> {
+/// The notes about the deleted zones in a version of the metazone. They outlast the creation of another zone with the name.
+pub fn deleted_zones(metazone: &Zone) -> BTreeMap<Name, Stub> {
     let mut stubs = BTreeMap::<Name, Stub>::new();
-    for entry in catalog.iter().filter(|entry| Catalog::concerns_zones(entry.owner())) {
+    for entry in metazone.iter().filter(|entry| Metazone::concerns_zones(entry.owner())) {
         let texts = entry.get(RecordType::TXT).into_iter().flat_map(|rrset| rrset.rdatas());
         for (origin, stub) in texts.filter_map(|text| read_stub(&entry.name(), &Rdata::new(text))) {
             stubs.entry(origin).and_modify(|known| *known = known.and(stub)).or_insert(stub);
@@ -436,10 +436,10 @@ pub fn deleted_zones(catalog: &Zone) -> BTreeMap<Name, Stub> {
     stubs
 }
 
-/// A version of the catalog in which each member has the name that `rename` gives it, or is left out.
-pub fn with_members(catalog: &Zone, rename: impl Fn(&Name) -> Option<Name>) -> Zone {
-    let mut public = catalog.clone();
-    for member in listed_zones(catalog) {
+/// A version of the metazone in which each member has the name that `rename` gives it, or is left out.
+pub fn with_members(metazone: &Zone, rename: impl Fn(&Name) -> Option<Name>) -> Zone {
+    let mut public = metazone.clone();
+    for member in listed_zones(metazone) {
         match rename(&member.origin) {
             Some(origin) if origin == member.origin => {}
             Some(origin) => {
@@ -478,7 +478,7 @@ pub(super) fn below_ext(label: &str) -> Name {
 }
 
 fn below(label: &str) -> Name {
-    catalog_name().child(label.as_bytes()).expect("constant names")
+    metazone_name().child(label.as_bytes()).expect("constant names")
 }
 
 fn stub_key(origin: &Name, stub: Stub) -> RecordKey {
@@ -486,12 +486,12 @@ fn stub_key(origin: &Name, stub: Stub) -> RecordKey {
     RecordKey { owner: stub_owner(origin), rtype: RecordType::TXT, rdata }
 }
 
-/// The name in the catalog that keeps the last serial of a deleted zone.
+/// The name in the metazone that keeps the last serial of a deleted zone.
 pub fn stub_owner(origin: &Name) -> Name {
     below_ext("deleted").child(zone_label(origin).as_bytes()).expect("32 more bytes")
 }
 
-/// The label that stands for a zone in names of the catalog.
+/// The label that stands for a zone in names of the metazone.
 pub fn zone_label(origin: &Name) -> String {
     ActorId(*blake3::hash(origin.as_wire()).as_bytes().first_chunk().expect("32 bytes have 16")).to_string()
 }
@@ -516,10 +516,10 @@ mod tests {
 
     use super::*;
 
-    fn take(catalog: &mut Catalog, changes: Vec<Change>) {
+    fn take(metazone: &mut Metazone, changes: Vec<Change>) {
         for change in changes {
             if let Change::Add(record) = change {
-                catalog.take_in(&record.owner, record.rtype, &record.rdata);
+                metazone.take_in(&record.owner, record.rtype, &record.rdata);
             }
         }
     }
@@ -528,14 +528,14 @@ mod tests {
     fn members_and_stubs_are_read_back() {
         let origin: Name = "corp.example.".parse().expect("a name");
         let member = ListedZone { origin: origin.clone(), generation: 3, incarnation: IncarnationId([7; 16]) };
-        let mut catalog = Catalog::default();
-        take(&mut catalog, Catalog::list(&member));
-        assert_eq!(catalog.of(&origin).collect::<Vec<_>>(), [&member]);
+        let mut metazone = Metazone::default();
+        take(&mut metazone, Metazone::list(&member));
+        assert_eq!(metazone.of(&origin).collect::<Vec<_>>(), [&member]);
         let stub = Stub { generation: 3, serial: 2_026_000_000 };
-        let gone = catalog.delist(&origin, stub);
+        let gone = metazone.delist(&origin, stub);
         assert_matches!(&gone[0], Change::Remove(key) if key.owner == member.owner());
-        take(&mut catalog, gone);
-        assert_eq!(catalog.stub(&origin), Some(stub));
+        take(&mut metazone, gone);
+        assert_eq!(metazone.stub(&origin), Some(stub));
     }
 
     #[test]
@@ -546,14 +546,14 @@ mod tests {
             let add = |change| if let Change::Add(record) = change { Some(record.key()) } else { None };
             changes.into_iter().filter_map(add).collect()
         };
-        let mut catalog = Catalog::default();
-        catalog.stubs.entry(origin.clone()).or_default().insert(stub(1, 14));
-        assert_eq!(catalog.delist(&origin, stub(1, 14)), [], "it stays, rather than being removed and added");
-        assert_eq!(catalog.delist(&origin, stub(1, 13)), []);
+        let mut metazone = Metazone::default();
+        metazone.stubs.entry(origin.clone()).or_default().insert(stub(1, 14));
+        assert_eq!(metazone.delist(&origin, stub(1, 14)), [], "it stays, rather than being removed and added");
+        assert_eq!(metazone.delist(&origin, stub(1, 13)), []);
         // Two nodes deleted it at once.
-        catalog.stubs.entry(origin.clone()).or_default().insert(stub(2, 9));
-        assert_eq!(catalog.stub(&origin), Some(stub(2, 14)));
-        let changes = catalog.delist(&origin, stub(2, 10));
+        metazone.stubs.entry(origin.clone()).or_default().insert(stub(2, 9));
+        assert_eq!(metazone.stub(&origin), Some(stub(2, 14)));
+        let changes = metazone.delist(&origin, stub(2, 10));
         assert_eq!(changes.len(), 3, "one stub takes the place of both");
         assert_eq!(added(changes), [stub_key(&origin, stub(2, 14))]);
     }
@@ -562,39 +562,39 @@ mod tests {
     fn what_a_deployment_created_is_told_until_the_zone_is_deleted() {
         let origin: Name = "corp.example.".parse().expect("a name");
         let member = ListedZone { origin: origin.clone(), generation: 3, incarnation: IncarnationId([7; 16]) };
-        let mut catalog = Catalog::default();
-        take(&mut catalog, Catalog::list(&member));
-        assert!(!catalog.is_deployed(member.incarnation));
-        take(&mut catalog, vec![Catalog::list_as_deployed(&member)]);
-        assert!(catalog.is_deployed(member.incarnation) && catalog.members().count() == 1);
+        let mut metazone = Metazone::default();
+        take(&mut metazone, Metazone::list(&member));
+        assert!(!metazone.is_deployed(member.incarnation));
+        take(&mut metazone, vec![Metazone::list_as_deployed(&member)]);
+        assert!(metazone.is_deployed(member.incarnation) && metazone.members().count() == 1);
         let removed = |change: &Change| matches!(change, Change::Remove(key) if *key == member.property(DEPLOYED));
-        assert!(catalog.delist(&origin, Stub::default()).iter().any(removed));
+        assert!(metazone.delist(&origin, Stub::default()).iter().any(removed));
     }
 
     #[test]
     fn numbers_that_cannot_be_counted_on_from_are_not_believed() {
         let origin: Name = "corp.example.".parse().expect("a name");
-        let mut catalog = Catalog::default();
+        let mut metazone = Metazone::default();
         let stub = Stub { generation: u64::MAX, serial: u64::MAX };
         let member = ListedZone { origin: origin.clone(), generation: u64::MAX, incarnation: IncarnationId([7; 16]) };
-        for change in catalog.clone().delist(&origin, stub).into_iter().chain(Catalog::list(&member)) {
+        for change in metazone.clone().delist(&origin, stub).into_iter().chain(Metazone::list(&member)) {
             if let Change::Add(record) = change {
-                catalog.take_in(&record.owner, record.rtype, &record.rdata);
+                metazone.take_in(&record.owner, record.rtype, &record.rdata);
             }
         }
-        assert_eq!((catalog.stub(&origin), catalog.of(&origin).count()), (None, 0));
+        assert_eq!((metazone.stub(&origin), metazone.of(&origin).count()), (None, 0));
     }
 
     #[test]
     fn the_longest_origin_fits_a_stub() {
         let label = r"\000".repeat(63);
         let origin: Name = format!("{label}.{label}.{label}.").parse().expect("a name");
-        let mut catalog = Catalog::default();
-        for change in catalog.clone().delist(&origin, Stub { generation: 1, serial: 2 }) {
+        let mut metazone = Metazone::default();
+        for change in metazone.clone().delist(&origin, Stub { generation: 1, serial: 2 }) {
             if let Change::Add(record) = change {
-                catalog.take_in(&record.owner, record.rtype, &record.rdata);
+                metazone.take_in(&record.owner, record.rtype, &record.rdata);
             }
         }
-        assert_eq!(catalog.stub(&origin), Some(Stub { generation: 1, serial: 2 }));
+        assert_eq!(metazone.stub(&origin), Some(Stub { generation: 1, serial: 2 }));
     }
 }

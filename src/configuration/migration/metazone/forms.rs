@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use grapevine_dns::zone::{Name, RecordKey, RecordType, catalog_name, rdata};
+use grapevine_dns::zone::{Name, RecordKey, RecordType, metazone_name, rdata};
 use serde_json::{Value, json};
 
 use crate::access::{Rule, TsigKey};
@@ -90,7 +90,7 @@ pub(super) static FORMS: [Form; 8] = [
 ];
 
 pub(super) static OWNERS: LazyLock<Vec<Name>> = LazyLock::new(|| {
-    FORMS.iter().map(|form| format!("{}.ext.{}", form.label, catalog_name()).parse().expect("a name")).collect()
+    FORMS.iter().map(|form| format!("{}.ext.{}", form.label, metazone_name()).parse().expect("a name")).collect()
 });
 
 fn row<K: Kind>(row: &K) -> OldRow {

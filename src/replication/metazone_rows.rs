@@ -1,11 +1,11 @@
-//! The interface through which the history reads the rows in the catalog. This crate does not know their tables.
+//! The interface through which the history reads the rows in the metazone. This crate does not know their tables.
 
 use std::fmt::Debug;
 
 use grapevine_dns::zone::Record;
 
-/// What the history needs to know about the rows in the catalog. Owners are in wire form.
-pub trait CatalogRows: Debug + Sync {
+/// What the history needs to know about the rows in the metazone. Owners are in wire form.
+pub trait MetazoneRows: Debug + Sync {
     /// Whether the history has the changes at a name.
     fn is_logged(&self, owner: &[u8]) -> bool;
     /// Whether a name belongs to the blocking configuration.
@@ -14,8 +14,8 @@ pub trait CatalogRows: Debug + Sync {
     fn row_counts(&self, removed: &[Record], added: &[Record]) -> [u64; 2];
 }
 
-/// A catalog without rows, which only lists zones.
-impl CatalogRows for () {
+/// A metazone without rows, which only lists zones.
+impl MetazoneRows for () {
     fn is_logged(&self, _: &[u8]) -> bool {
         false
     }

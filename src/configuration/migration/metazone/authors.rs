@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use data_encoding::HEXLOWER;
-use grapevine_dns::zone::{Name, Rdata, RecordKey, RecordType, Zone, catalog_name, wire_parent};
+use grapevine_dns::zone::{Name, Rdata, RecordKey, RecordType, Zone, metazone_name, wire_parent};
 
 use super::forms::{Form, OWNERS, stored_text, txt};
 use crate::tables::Author;
@@ -15,7 +15,7 @@ use crate::tables::slot::Context;
 pub(super) fn place(record: &RecordKey) -> Option<Name> {
     Form::at(record.owner.as_wire()).filter(|form| form.has_authors)?;
     let hash = blake3::hash(&[record.owner.as_wire(), stored_text(record)?.as_bytes()].concat());
-    format!("{}.authors.ext.{}", HEXLOWER.encode(&hash.as_bytes()[..16]), catalog_name()).parse().ok()
+    format!("{}.authors.ext.{}", HEXLOWER.encode(&hash.as_bytes()[..16]), metazone_name()).parse().ok()
 }
 
 pub(super) fn text_of(Author { at_ms, node, who }: &Author) -> String {
@@ -23,11 +23,11 @@ pub(super) fn text_of(Author { at_ms, node, who }: &Author) -> String {
 }
 
 fn notes(record: &RecordKey, context: Context<'_>) -> Vec<RecordKey> {
-    context.catalog.zip(place(record)).map_or_default(|(catalog, owner)| txt_records(catalog, &owner))
+    context.metazone.zip(place(record)).map_or_default(|(metazone, owner)| txt_records(metazone, &owner))
 }
 
-fn txt_records(catalog: &Zone, owner: &Name) -> Vec<RecordKey> {
-    let texts = catalog.rrset(owner, RecordType::TXT);
+fn txt_records(metazone: &Zone, owner: &Name) -> Vec<RecordKey> {
+    let texts = metazone.rrset(owner, RecordType::TXT);
     let record = |rdata| RecordKey { owner: owner.clone(), rtype: RecordType::TXT, rdata: Rdata::new(rdata) };
     texts.into_iter().flat_map(|texts| texts.rdatas()).map(record).collect()
 }
@@ -55,13 +55,13 @@ pub(crate) fn author_notes(
     (old.filter(|note| !new.contains(note)).collect(), new.into_iter().collect())
 }
 
-/// Whether a name of the catalog has a note.
+/// Whether a name of the metazone has a note.
 pub(crate) fn is_author_note(owner: &[u8]) -> bool {
     wire_parent(owner).and_then(|parent| parent.strip_prefix(b"\x07authors\x03ext")).is_some()
 }
 
 /// The records whose notes are at these names. A record that was removed and added again differs only in its note.
-pub(crate) fn with_notes(catalog: &Zone, notes: &BTreeSet<Name>) -> Vec<RecordKey> {
-    let records = OWNERS.iter().filter(|_| !notes.is_empty()).flat_map(|owner| txt_records(catalog, owner));
+pub(crate) fn with_notes(metazone: &Zone, notes: &BTreeSet<Name>) -> Vec<RecordKey> {
+    let records = OWNERS.iter().filter(|_| !notes.is_empty()).flat_map(|owner| txt_records(metazone, owner));
     records.filter(|record| place(record).is_some_and(|place| notes.contains(&place))).collect()
 }
