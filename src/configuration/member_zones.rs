@@ -8,7 +8,7 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use grapevine_dns::zone::{Name, NameEntry, RecordType, Zone, metazone_name, rdata, wire_parent};
-use grapevine_replication::{NoteKind, metazone_notes, is_deleted};
+use grapevine_replication::{SharedFactKind, is_deleted, shared_facts};
 
 use crate::cluster_state::ClusterSnapshot;
 use crate::policy::policy_zone;
@@ -45,7 +45,7 @@ pub struct CatalogUpdate {
     pub awaited: Vec<(Name, Name)>,
     /// The zones whose content is reset, regardless of its serial (RFC 9432 §5.6).
     pub renewed: Vec<Name>,
-    /// The zones that belong to another consumed catalog, as notes of [`NoteKind::Member`].
+    /// The zones that belong to another consumed catalog, as facts of [`SharedFactKind::Member`].
     pub taken: Vec<String>,
     /// Such observations that do not matter any more.
     pub outdated: Vec<String>,
@@ -55,7 +55,7 @@ impl FollowedCatalogs {
     fn read(zones: &ClusterSnapshot) -> FollowedCatalogs {
         let listed = |origin| zones.get(origin).map_or_default(|catalog| members(catalog));
         let catalogs = catalogs(zones).map(|mirror| (mirror.clone(), listed(&mirror.origin))).collect();
-        let first = metazone_notes(zones, NoteKind::Member);
+        let first = shared_facts(zones, SharedFactKind::Member);
         let first = first.iter().filter_map(|text| text.split_once(' '));
         let first = first.filter_map(|(zone, catalog)| Some((zone.parse().ok()?, catalog.parse().ok()?)));
         FollowedCatalogs { catalogs, first: first.collect() }
@@ -97,17 +97,17 @@ impl CatalogUpdate {
         }
         for zone in concerned.into_iter().filter(|zone| !is_named(zones, zone)) {
             let (owner, noted) = (before.owner(&zone), before.first.get(&zone));
-            let note = |catalog: &Name| format!("{zone} {catalog}");
+            let fact = |catalog: &Name| format!("{zone} {catalog}");
             if after.listing(&zone).nth(1).is_none() {
-                update.outdated.extend(noted.map(note));
+                update.outdated.extend(noted.map(fact));
             } else if let Some((catalog, member)) = owner
                 && catalog.origin != *new.origin()
                 && member.successor.as_ref() != Some(new.origin())
                 && noted != Some(&catalog.origin)
             {
                 // A successor keeps the zone when the `coo` property is removed (RFC 9432 §4.3.1).
-                update.outdated.extend(noted.map(note));
-                update.taken.push(note(&catalog.origin));
+                update.outdated.extend(noted.map(fact));
+                update.taken.push(fact(&catalog.origin));
                 after.first.insert(zone.clone(), catalog.origin.clone());
             }
             let is_here = following.contains(&zone);

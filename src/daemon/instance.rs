@@ -25,7 +25,7 @@ use grapevine_io::serve::{CookieRoots, ServeConfig, ServedVersions, Servers};
 use grapevine_io::store::KnownCluster;
 use grapevine_membership::swim::{Settings, process_id};
 use grapevine_node::node::{Node, NodeConfig, WAITING_BYTES};
-use grapevine_replication::{FileNote, StoredState};
+use grapevine_replication::{FileBaseline, StoredState};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
@@ -73,14 +73,14 @@ pub(super) struct LoadedNode {
     pub(super) is_joining: bool,
     /// True if the store is uninitialised, so the zone files provide the first zones.
     pub(super) is_offer_wanted: bool,
-    /// The store's notes about zone files.
-    pub(super) notes: Vec<FileNote>,
+    /// The store's baselines of zone files.
+    pub(super) baselines: Vec<FileBaseline>,
 }
 
 impl Instance {
     pub(super) fn new(config: Config, options: InstanceOptions) -> anyhow::Result<Instance> {
         let InstanceOptions { mut saved, former, gossip, secrets, metrics, streams, listens } = options;
-        let (is_offer_wanted, notes) = (!saved.facts.initialised, saved.file_notes.clone());
+        let (is_offer_wanted, baselines) = (!saved.facts.initialised, saved.file_baselines.clone());
         let predates_validation = saved.predates_validation;
         saved.former_peers.clone_from(&former.peers);
         let (clock, sealer) = (SystemClock::start(), Arc::new(KeySealer::new(secrets.setting_roots())));
@@ -117,7 +117,7 @@ impl Instance {
         let addresses = if listens { servers.addresses() } else { config.dns.listen.clone() };
         parts.provide(queries).provide(servers.client_answers()).provide(process(&config, &addresses));
 
-        let node = LoadedNode { node, clock, is_joining, is_offer_wanted, notes };
+        let node = LoadedNode { node, clock, is_joining, is_offer_wanted, baselines };
         Ok(Instance { config, cluster_values, node, servers, server_parts, shares, parts })
     }
 }

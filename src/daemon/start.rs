@@ -123,9 +123,9 @@ impl Instance {
 
 /// Starts the driver and the zone files, and provides the access to them.
 fn start_node(loaded: LoadedNode, network: Network, config: &Config, parts: &mut Parts) -> RunningNode {
-    let LoadedNode { node, clock, is_offer_wanted, notes, .. } = loaded;
+    let LoadedNode { node, clock, is_offer_wanted, baselines, .. } = loaded;
     let (zones, stop) = (parts.get::<Arc<Published>>(), CancellationToken::new());
-    let (files, files_handle, offered) = FilesTask::new(directories(config, parts, &notes.into(), is_offer_wanted));
+    let (files, files_handle, offered) = FilesTask::new(directories(config, parts, &baselines.into(), is_offer_wanted));
     let options = DriverOptions { clock, zones: zones.clone(), history: parts.get(), shutdown: stop.clone() };
     let (driver, ports) = Driver::new(node, network, options);
     let cluster = Cluster {

@@ -20,7 +20,7 @@ use grapevine_io::store::Store;
 use grapevine_membership::report::{FileRemarks, HeldFile};
 use grapevine_node::working_copy::{DirectoryKind, is_replicated};
 use grapevine_replication::migration::written_zones;
-use grapevine_replication::{FileNote, StoredState, Write};
+use grapevine_replication::{FileBaseline, StoredState, Write};
 use sd_notify::NotifyState;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
@@ -197,12 +197,12 @@ impl FilesTask {
     }
 }
 
-/// The options of all directories. `notes` are the store's notes about the files. A new node has no zones, and needs those
+/// The options of all directories. `baselines` are the store's baselines of the files. A new node has no zones, and needs those
 /// of its files.
 pub(super) fn directories(
     config: &Config,
     parts: &Parts,
-    notes: &Arc<[FileNote]>,
+    baselines: &Arc<[FileBaseline]>,
     is_new: bool,
 ) -> Vec<DirectoryOptions> {
     let stored = written_zones(parts.get::<Arc<Published>>().load().zones());
@@ -215,7 +215,7 @@ pub(super) fn directories(
         secrets: parts.get(),
         declared: declared.clone(),
         cache: cache(&config.data, name),
-        notes: Arc::clone(notes),
+        baselines: Arc::clone(baselines),
         stored: Arc::clone(&stored),
         is_new,
         cluster: parts.get(),
@@ -236,10 +236,10 @@ pub(super) fn take_over(data: &Path, store: &mut Store, saved: &mut StoredState)
     let Some(old) = OldTexts::find(data, &cache(data, EDITED)).filter(|_| saved.facts.initialised) else {
         return Ok(());
     };
-    let notes = old.notes()?;
-    let writes: Vec<Write> = notes.iter().cloned().map(Write::FileNote).collect();
+    let baselines = old.baselines()?;
+    let writes: Vec<Write> = baselines.iter().cloned().map(Write::FileBaseline).collect();
     store.commit(&[&writes])?;
-    saved.file_notes = notes;
+    saved.file_baselines = baselines;
     Ok(old.take_over()?)
 }
 

@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use grapevine_dns::zone::{DeltaRecorder, Record, RecordKey, Zone, ZoneDelta, metazone_name};
 
+use crate::annotations::is_annotation;
 use crate::metazone::TTL;
-use crate::notes::is_note;
 use crate::{Authorship, Batch, Cause, EditOrigin, HistoryEntry, HistoryHead, Replica, Write};
 
 impl Replica {
-    /// Whether the metazone's records at this owner belong to the configuration: a logged row, or a note about a zone.
+    /// Whether the metazone's records at this owner belong to the configuration: a logged row, or an annotation about a zone.
     pub(super) fn is_configuration(&self, owner: &[u8]) -> bool {
-        self.rows.is_logged(owner) || is_note(owner)
+        self.rows.is_logged(owner) || is_annotation(owner)
     }
 
     /// Records the decisions in these edits of the metazone. `before` is the metazone without them. If there is no edit, a member has
@@ -45,7 +45,7 @@ impl Replica {
             (EditOrigin::System, None) => false,
             // Of the nodes' own edits, a rollback of the zone `rpz` needs those that convert its rows. They are a part of a set.
             (EditOrigin::System, Some(_)) => self.rows.is_policy_cell(owner),
-            // Notes are only logged as a part of a change that has an id, so that they stay with its other parts.
+            // Annotations are only logged as a part of a change that has an id, so that they stay with its other parts.
             (_, Some(_)) => self.is_configuration(owner),
             (_, None) => self.rows.is_logged(owner),
         };

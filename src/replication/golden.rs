@@ -4,8 +4,8 @@ use grapevine_dns::codec::golden::Golden;
 use grapevine_dns::zone::{Change, Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneDelta};
 use grapevine_dns::{codec, variants};
 
-use crate::metazone::change_metazone_notes;
-use crate::notes::change_notes;
+use crate::annotations::change_annotations;
+use crate::metazone::change_shared_facts;
 use crate::owner_state::{LiveRecord, OwnerState, RrsetState};
 use crate::source_format::StoredOrigin;
 use crate::transfer::unpack;
@@ -244,12 +244,18 @@ fn the_golden_records_of_the_metazone() {
     add("a zone that follows a primary", &[Metazone::list_as_mirrored(&member)]);
     let last = Stub { generation: 3, serial: 2_026_010_100 };
     add("a deleted zone", &Metazone::default().delist(&member.origin, last));
-    for kind in [NoteKind::Silent, NoteKind::Expired, NoteKind::Member, NoteKind::Parent, NoteKind::Alias] {
-        add(&format!("a setting, {kind:?}"), &change_metazone_notes(kind, &[], &["a text".to_owned()]));
+    for kind in [
+        SharedFactKind::Silent,
+        SharedFactKind::Expired,
+        SharedFactKind::Member,
+        SharedFactKind::Parent,
+        SharedFactKind::Alias,
+    ] {
+        add(&format!("a setting, {kind:?}"), &change_shared_facts(kind, &[], &["a text".to_owned()]));
     }
-    let note = |rrset| [ZoneNote { rrset, text: "a text".to_owned() }];
-    add("a note about a zone", &change_notes(&member.origin, &[], &note(None)));
+    let note = |rrset| [Annotation { rrset, text: "a text".to_owned() }];
+    add("a note about a zone", &change_annotations(&member.origin, &[], &note(None)));
     let rrset = Some((name("www.corp.example."), RecordType::A));
-    add("a note about an RRset", &change_notes(&member.origin, &[], &note(rrset)));
+    add("a note about an RRset", &change_annotations(&member.origin, &[], &note(rrset)));
     golden.check();
 }

@@ -144,7 +144,8 @@ impl Replica {
         // A raised serial could outrank the next version of a secondary zone, which is on its way.
         let is_awaited = |id| self.metazone().is_mirrored(id) && self.listed_zone(id).is_none();
         let newest = self.next_generation(origin);
-        let awaits_transfer = self.metazone().of(origin).any(|it| it.generation == newest && is_awaited(it.incarnation));
+        let awaits_transfer =
+            self.metazone().of(origin).any(|it| it.generation == newest && is_awaited(it.incarnation));
         if whole {
             // No edit by this node may raise its serial.
             self.waiting.remove(origin);

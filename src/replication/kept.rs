@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use crate::{
-    Batch, Facts, FileNote, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery, IncarnationId, SavedZone,
+    Batch, Facts, FileBaseline, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery, IncarnationId, SavedZone,
     StoredState, Write,
 };
 use grapevine_dns::zone::Name;
@@ -25,7 +25,7 @@ pub struct Kept {
     pub histories: BTreeMap<Name, KeptHistory>,
     /// The number of the newest entry in any history.
     last_entry: u64,
-    file_notes: BTreeMap<Name, Arc<[u8]>>,
+    file_baselines: BTreeMap<Name, Arc<[u8]>>,
 }
 
 /// The stored data of one incarnation of a zone.
@@ -65,8 +65,10 @@ impl Kept {
                 Write::Forget { incarnation, .. } => drop(self.zones.remove(&incarnation)),
                 Write::History { entry, head } => self.keep_history(entry, head),
                 Write::Facts(facts) => self.facts = facts,
-                Write::FileNote(FileNote { zone, note: Some(note) }) => drop(self.file_notes.insert(zone, note)),
-                Write::FileNote(FileNote { zone, note: None }) => drop(self.file_notes.remove(&zone)),
+                Write::FileBaseline(FileBaseline { zone, baseline: Some(baseline) }) => {
+                    drop(self.file_baselines.insert(zone, baseline))
+                }
+                Write::FileBaseline(FileBaseline { zone, baseline: None }) => drop(self.file_baselines.remove(&zone)),
             }
         }
     }
@@ -107,8 +109,9 @@ impl Kept {
         let last_edits = self.histories.iter().filter_map(|(zone, history)| {
             Some((zone.clone(), history.entries.iter().fold(None, |last, (_, entry)| entry.last_edit(last))?))
         });
-        let notes = self.file_notes.iter();
-        let file_notes = notes.map(|(zone, note)| FileNote { zone: zone.clone(), note: Some(note.clone()) });
+        let baselines = self.file_baselines.iter();
+        let file_baselines =
+            baselines.map(|(zone, baseline)| FileBaseline { zone: zone.clone(), baseline: Some(baseline.clone()) });
         StoredState {
             former_peers: Vec::new(),
             private_zones: Default::default(),
@@ -118,7 +121,7 @@ impl Kept {
             zones: zones.collect(),
             histories: histories.collect(),
             last_edits: last_edits.collect(),
-            file_notes: file_notes.collect(),
+            file_baselines: file_baselines.collect(),
         }
     }
 }

@@ -11,9 +11,6 @@
 //! - Configuration changes in the history: `decided`.
 
 mod batch;
-mod metazone;
-mod metazone_draft;
-mod metazone_rows;
 mod change;
 mod change_kind;
 mod copied_set;
@@ -22,6 +19,9 @@ mod declare;
 mod digest;
 mod edit;
 mod edit_error;
+mod metazone;
+mod metazone_draft;
+mod metazone_rows;
 
 mod found_version;
 #[cfg(test)]
@@ -37,9 +37,9 @@ mod listing;
 mod log;
 mod marks;
 
+mod annotations;
 pub mod migration;
 mod missed;
-mod notes;
 mod old_forms;
 mod owner_cache;
 mod owner_order;
@@ -76,18 +76,20 @@ mod yielding;
 mod zone_replica;
 
 pub use batch::{Batch, BatchError, MAX_TTL, SoaChange, TtlWrite};
-#[cfg(any(test, feature = "testing"))]
-pub use metazone::stub_owner;
-pub use metazone::{
-    Metazone, ListedZone, NoteKind, Stub, awaited_zones, metazone_genesis, metazone_notes, metazone_notes_of,
-    change_metazone_notes, deleted_zones, following_zones, is_deleted, with_members, zone_label,
-};
-pub use metazone_draft::MetazoneDraft;
 pub use declare::{Declaration, Declared};
 pub use edit::{EditMode, EditRequest, EditTerms};
 pub use edit_error::EditError;
+#[cfg(any(test, feature = "testing"))]
+pub use metazone::stub_owner;
+pub use metazone::{
+    ListedZone, Metazone, SharedFactKind, Stub, awaited_zones, change_shared_facts, deleted_zones, following_zones,
+    is_deleted, metazone_genesis, shared_facts, shared_facts_of, with_members, zone_label,
+};
+pub use metazone_draft::MetazoneDraft;
 
-pub use metazone_rows::MetazoneRows;
+pub use annotations::{
+    Annotation, change_annotations, has_annotations, is_annotation, rrset_annotations, zone_annotations,
+};
 pub use change::{ChangeKey, TAKEN_OVER, change_key};
 pub use change_kind::ChangeKind;
 pub use copied_set::keep_changed_copies;
@@ -98,11 +100,11 @@ pub use history::{
 pub use id::{ActorId, Digest, Dot, Hlc, IncarnationId, Stamp};
 pub use inspect::{ShadowRule, Shadowed, Standing, UnservedRecords};
 pub use marks::signing_plans;
+pub use metazone_rows::MetazoneRows;
 pub use missed::MissedChange;
-pub use notes::{ZoneNote, change_notes, has_notes, is_note, rrset_notes, zone_notes};
 pub use old_forms::is_row_owner;
 pub use packed::{is_added_since, is_bound_to_declaration, is_declared};
-pub use persist::{Facts, FileNote, LastEdits, STORE_FORMAT, SavedZone, StoredState, Write, WriteSet};
+pub use persist::{Facts, FileBaseline, LastEdits, STORE_FORMAT, SavedZone, StoredState, Write, WriteSet};
 pub use placeholder::{NO_SERVER, no_server};
 pub use points::VersionHash;
 pub use replica::{Changed, Replica, Summary, check_content, check_receivable};
@@ -122,5 +124,5 @@ pub use version_patch::{MalformedPatch, VersionPatch};
 pub use version_vector::VersionVector;
 pub use wanted::Wanted;
 pub use whole::{Replacement, WholeSource};
-pub use yielding::copy_note;
+pub use yielding::copy_fact;
 pub use zone_replica::{Committed, Ingested, ZoneReplica};

@@ -8,7 +8,7 @@ use grapevine_dns::zone::{Name, NameEntry, Zone};
 
 use crate::replica::{check_content, check_receivable};
 use crate::state::ZoneState;
-use crate::{Author, Metazone, ListedZone, Replica, StageError, Staged, ZoneReplica, signing_plans};
+use crate::{Author, ListedZone, Metazone, Replica, StageError, Staged, ZoneReplica, signing_plans};
 
 /// The most bytes of changed names, old and new, in a refresh that is an edit.
 const MAX_EDIT_BYTES: usize = 256 << 10;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use grapevine_dns::zone::{Change, Name};
 
-use crate::{Metazone, IncarnationId, Replica, Write};
+use crate::{IncarnationId, Metazone, Replica, Write};
 
 /// The most listed zones, and the most names, with which debug builds check a followed metazone against one that was read.
 const MAX_CHECKED: usize = 50;
@@ -38,7 +38,9 @@ impl Replica {
     fn follow_listings(&mut self) -> Option<BTreeSet<Name>> {
         let (mut origins, mut incarnations) = (BTreeSet::new(), std::mem::take(&mut self.adopted));
         for change in self.listed_from.diff(self.metazone_snapshot()) {
-            let Some(owner) = change.owner().filter(|owner| Metazone::concerns_zones(owner.as_wire())) else { continue };
+            let Some(owner) = change.owner().filter(|owner| Metazone::concerns_zones(owner.as_wire())) else {
+                continue;
+            };
             let incarnation = Metazone::incarnation_at(owner)?;
             incarnations.insert(incarnation);
             origins.extend(self.listed.get(incarnation).map(|member| member.origin.clone()));

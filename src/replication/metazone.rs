@@ -10,7 +10,7 @@ use std::sync::LazyLock;
 use grapevine_dns::zone::rdata::{self, txt};
 use grapevine_dns::zone::{
     Change, Name, NameEntry, Rdata, Record, RecordKey, RecordType, RrsetBuf, Soa, Zone, ZoneContent, ZoneSet,
-    metazone_name, is_wire_at_or_below,
+    is_wire_at_or_below, metazone_name,
 };
 use smallvec::SmallVec;
 
@@ -39,7 +39,7 @@ pub struct ListedZone {
     pub incarnation: IncarnationId,
 }
 
-/// The note about a deleted zone.
+/// The trace of a deleted zone.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Stub {
     /// The last generation.
@@ -51,7 +51,7 @@ pub struct Stub {
 /// A kind of facts that nodes observe and share. Each is a TXT record below `ext` (RFC 9432 §4.4), which no client can read:
 /// see [`Zone::is_internal`]. Configuration is in the tables instead.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum NoteKind {
+pub enum SharedFactKind {
     /// Secondary zones whose primaries do not answer, each with the time of the last answer.
     Silent,
     /// Secondary zones that have expired.
@@ -72,25 +72,25 @@ pub enum NoteKind {
     Holder,
 }
 
-impl NoteKind {
+impl SharedFactKind {
     pub(super) fn owner(self) -> Name {
         let label = match self {
-            NoteKind::Silent => "silent",
-            NoteKind::Expired => "expired",
-            NoteKind::Member => "member",
-            NoteKind::Parent => "parent",
-            NoteKind::Alias => "alias",
-            NoteKind::Tentative => "tentative",
-            NoteKind::Download => "download",
-            NoteKind::Restore => "restore",
-            NoteKind::Holder => "holder",
+            SharedFactKind::Silent => "silent",
+            SharedFactKind::Expired => "expired",
+            SharedFactKind::Member => "member",
+            SharedFactKind::Parent => "parent",
+            SharedFactKind::Alias => "alias",
+            SharedFactKind::Tentative => "tentative",
+            SharedFactKind::Download => "download",
+            SharedFactKind::Restore => "restore",
+            SharedFactKind::Holder => "holder",
         };
         below_ext(label)
     }
 }
 
-/// The notes of one kind in the published zones, in a fixed order.
-pub fn metazone_notes(zones: &ZoneSet, kind: NoteKind) -> Vec<String> {
+/// The facts of one kind in the published zones, in a fixed order.
+pub fn shared_facts(zones: &ZoneSet, kind: SharedFactKind) -> Vec<String> {
     texts_at(zones, &kind.owner())
 }
 
@@ -100,11 +100,11 @@ pub(super) fn texts_at(zones: &ZoneSet, owner: &Name) -> Vec<String> {
     texts.into_iter().flat_map(|rrset| rrset.rdatas()).filter_map(rdata::joined_strings).collect()
 }
 
-/// Those that concern some zones. A note begins with the name of its zone.
-pub fn metazone_notes_of(zones: &ZoneSet, kind: NoteKind, is_wanted: impl Fn(&Name) -> bool) -> Vec<String> {
+/// Those that concern some zones. A fact begins with the name of its zone.
+pub fn shared_facts_of(zones: &ZoneSet, kind: SharedFactKind, is_wanted: impl Fn(&Name) -> bool) -> Vec<String> {
     let concerns =
         |text: &String| text.split(' ').next().and_then(|name| name.parse().ok()).is_some_and(|zone| is_wanted(&zone));
-    metazone_notes(zones, kind).into_iter().filter(concerns).collect()
+    shared_facts(zones, kind).into_iter().filter(concerns).collect()
 }
 
 /// The zones that a version of the metazone lists.
@@ -139,8 +139,8 @@ pub fn following_zones(zones: &ZoneSet) -> BTreeSet<Name> {
     following.into_keys().collect()
 }
 
-/// The changes that remove and add notes of one kind.
-pub fn change_metazone_notes(kind: NoteKind, remove: &[String], add: &[String]) -> Vec<Change> {
+/// The changes that remove and add facts of one kind.
+pub fn change_shared_facts(kind: SharedFactKind, remove: &[String], add: &[String]) -> Vec<Change> {
     let key = |text: &String| RecordKey { owner: kind.owner(), rtype: RecordType::TXT, rdata: txt(&[text]) };
     replace_records(remove, add, key)
 }
@@ -163,7 +163,7 @@ pub struct Metazone {
     deployed: BTreeSet<(u64, IncarnationId)>,
     /// The listings of zones that follow a primary outside the cluster.
     mirrored: BTreeSet<(u64, IncarnationId)>,
-    /// All stubs. If several nodes delete a zone or note its serial at the same time, each adds one.
+    /// All stubs. If several nodes delete a zone or record its serial at the same time, each adds one.
     stubs: BTreeMap<Name, BTreeSet<Stub>>,
 }
 
@@ -236,7 +236,7 @@ impl Metazone {
         self.by_origin.keys().chain(self.stubs.keys()).any(|it| it.has_view() && it.without_view() == *origin)
     }
 
-    /// The note about a deleted zone of this name.
+    /// The stub of a deleted zone of this name.
     pub fn stub(&self, origin: &Name) -> Option<Stub> {
         self.stubs.get(origin)?.iter().copied().reduce(Stub::and)
     }
@@ -251,12 +251,12 @@ impl Metazone {
         vec![Change::Add(member.listing().with_ttl(TTL))]
     }
 
-    /// The change that notes that a deployment created a zone.
+    /// The change that records that a deployment created a zone.
     pub(super) fn list_as_deployed(member: &ListedZone) -> Change {
         Change::Add(member.property(DEPLOYED).with_ttl(TTL))
     }
 
-    /// The change that notes that a zone follows a primary outside the cluster.
+    /// The change that records that a zone follows a primary outside the cluster.
     pub fn list_as_mirrored(member: &ListedZone) -> Change {
         Change::Add(member.property(MIRRORED).with_ttl(TTL))
     }
@@ -424,7 +424,7 @@ pub fn is_deleted(zones: &ZoneSet, origin: &Name) -> Option<bool> {
     Some(metazone.get(stub_owner(origin).as_wire()).is_some())
 }
 
-/// The notes about the deleted zones in a version of the metazone. They outlast the creation of another zone with the name.
+/// The stubs of the deleted zones in a version of the metazone. They outlast the creation of another zone with the name.
 pub fn deleted_zones(metazone: &Zone) -> BTreeMap<Name, Stub> {
     let mut stubs = BTreeMap::<Name, Stub>::new();
     for entry in metazone.iter().filter(|entry| Metazone::concerns_zones(entry.owner())) {

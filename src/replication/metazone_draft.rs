@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use grapevine_dns::zone::{Change, Name, Zone, serial_gt, served_serial};
 
-use crate::notes::{change_notes, remove_notes};
+use crate::annotations::{change_annotations, remove_annotations};
 use crate::stage::above;
 use crate::state::ZoneState;
 use crate::zone_replica::ZoneReplica;
-use crate::{Author, Metazone, ListedZone, Replica, StageError, Staged, Stub, ZoneNote};
+use crate::{Annotation, Author, ListedZone, Metazone, Replica, StageError, Staged, Stub};
 
 /// Changes that become one edit of the metazone.
 #[derive(Clone, Debug, Default)]
@@ -43,9 +43,9 @@ impl MetazoneDraft {
         self.changes.extend(changes);
     }
 
-    /// Adds a change of the notes of external tools about a zone.
-    pub fn change_notes(&mut self, origin: &Name, remove: &[ZoneNote], add: &[ZoneNote]) {
-        self.changes.extend(change_notes(origin, remove, add));
+    /// Adds a change of the annotations of external tools about a zone.
+    pub fn change_annotations(&mut self, origin: &Name, remove: &[Annotation], add: &[Annotation]) {
+        self.changes.extend(change_annotations(origin, remove, add));
         self.note(format!("comments or metadata of zone {origin} changed"));
     }
 
@@ -106,8 +106,8 @@ impl Replica {
         let overtaken = self.metazone().deleted_serial(origin).filter(is_overtaken);
         let serial = overtaken.map_or(serial, |last| above(last, served_serial(serial)));
         draft.changes.extend(self.metazone().delist(origin, Stub { generation, serial }));
-        draft.changes.extend(remove_notes(self.metazone_state(), origin));
-        draft.changes.extend(self.remove_copy_notes(origin));
+        draft.changes.extend(remove_annotations(self.metazone_state(), origin));
+        draft.changes.extend(self.remove_copy_facts(origin));
         draft.note(format!("zone {origin} deleted"));
         Ok(())
     }

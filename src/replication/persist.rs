@@ -72,8 +72,8 @@ pub enum Write {
     },
     /// The facts about this node, replacing the earlier ones.
     Facts(Facts),
-    /// A note about a zone's file, replacing the earlier one.
-    FileNote(FileNote),
+    /// The baseline of a zone's file, replacing the earlier one.
+    FileBaseline(FileBaseline),
 }
 
 /// The estimated memory of a write besides its records.
@@ -86,7 +86,7 @@ impl Write {
             Write::Journal { batch, .. } => Some(&batch.zone),
             Write::Erase { zone, .. } | Write::Checkpoint { zone, .. } | Write::Forget { zone, .. } => Some(zone),
             Write::History { entry, .. } => Some(&entry.zone),
-            Write::FileNote(note) => Some(&note.zone),
+            Write::FileBaseline(baseline) => Some(&baseline.zone),
             Write::Facts(_) => None,
         }
     }
@@ -98,21 +98,21 @@ impl Write {
             Write::Erase { positions, .. } => 8 * positions.len(),
             Write::Checkpoint { state, .. } => state.state().served().size(),
             Write::History { entry, .. } => entry.delta.as_ref().map_or(0, ZoneDelta::weight),
-            Write::FileNote(note) => note.note.as_ref().map_or(0, |note| note.len()),
+            Write::FileBaseline(baseline) => baseline.baseline.as_ref().map_or(0, |baseline| baseline.len()),
             Write::Facts(_) | Write::Forget { .. } => 0,
         };
         WRITE_OVERHEAD + more
     }
 }
 
-/// A note of the working copy about a zone's file. It is stored in the same write as the edit made from the file, so a
+/// The baseline of a zone's file, from the working copy. It is stored in the same write as the edit made from the file, so a
 /// crash can neither lose a save nor apply it twice.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct FileNote {
+pub struct FileBaseline {
     /// The zone.
     pub zone: Name,
-    /// The note, in the format of the working copy; `None` if there is none.
-    pub note: Option<Arc<[u8]>>,
+    /// The baseline, in the format of the working copy; `None` if there is none.
+    pub baseline: Option<Arc<[u8]>>,
 }
 
 /// Facts about a node that it needs after a restart.
@@ -143,8 +143,8 @@ pub struct StoredState {
     pub histories: Vec<(Name, HistoryHead)>,
     /// The versions before the latest observations.
     pub last_edits: LastEdits,
-    /// The notes about zone files.
-    pub file_notes: Vec<FileNote>,
+    /// The baselines of zone files.
+    pub file_baselines: Vec<FileBaseline>,
     /// For a store without a cluster's zones: the members that the node had before it lost its previous store. They are
     /// recorded outside the store.
     pub former_peers: Vec<SocketAddr>,

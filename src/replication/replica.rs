@@ -6,19 +6,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use grapevine_dns::zone::{Change, Name, RecordType, Zone, ZoneSet, metazone_name, is_wire_at_or_below, receivable};
+use grapevine_dns::zone::{Change, Name, RecordType, Zone, ZoneSet, is_wire_at_or_below, metazone_name, receivable};
 
-use crate::metazone_rows::MetazoneRows;
 use crate::edit::unreceivable;
 use crate::edit_error::refuse_reserved;
 use crate::history::DEFAULT_ENTRY_BYTES;
+use crate::metazone_rows::MetazoneRows;
 use crate::panic_guard::catch;
 use crate::root::{ChangeNumber, Root};
 use crate::state::ZoneState;
 use crate::wanted::Wanted;
 use crate::zone_replica::{Ingested, ZoneReplica};
 use crate::{
-    Batch, Metazone, MetazoneDraft, Digest, Dot, EditError, HistoryHead, Hlc, IncarnationId, StateChunks, StoredState,
+    Batch, Digest, Dot, EditError, HistoryHead, Hlc, IncarnationId, Metazone, MetazoneDraft, StateChunks, StoredState,
     VersionHash, VersionVector, Write, metazone_genesis,
 };
 
@@ -163,7 +163,8 @@ impl Replica {
                 Ok(Some(ZoneReplica::load(zone, state, incarnation == metazone_id, told, last_edit)))
             };
             // A panic over one zone costs no other, but without the metazone there is none.
-            let restored = if incarnation == metazone_id { restore() } else { catch(restore).and_then(|result| result) };
+            let restored =
+                if incarnation == metazone_id { restore() } else { catch(restore).and_then(|result| result) };
             match restored {
                 Ok(None) => {}
                 Ok(Some((replica, heard))) => {
@@ -285,9 +286,9 @@ impl Replica {
     /// Whether this incarnation was deleted, although a node that did not know it has listed it again.
     pub fn was_deleted(&self, incarnation: IncarnationId) -> bool {
         let metazone = self.metazone();
-        metazone
-            .get(incarnation)
-            .is_some_and(|member| metazone.stub(&member.origin).is_some_and(|stub| stub.generation >= member.generation))
+        metazone.get(incarnation).is_some_and(|member| {
+            metazone.stub(&member.origin).is_some_and(|stub| stub.generation >= member.generation)
+        })
     }
 
     /// Adds a new incarnation, unless it is here already.

@@ -14,7 +14,7 @@
 
 use grapevine_dns::zone::{Zone, ZoneSet};
 
-use crate::{Cause, EditOrigin, HistoryEntry, HistoryPage, HistoryWalk, NoteKind, Unreachable, metazone_notes};
+use crate::{Cause, EditOrigin, HistoryEntry, HistoryPage, HistoryWalk, SharedFactKind, Unreachable, shared_facts};
 
 /// The number of changed records that are always read. For larger zones it is the number of their records, because a
 /// longer difference saves nothing.
@@ -22,7 +22,7 @@ const MIN_CHANGED: u64 = 10_000;
 
 /// When the cluster was last restored from a backup, in milliseconds since 1970.
 pub fn last_restore_ms(zones: &ZoneSet) -> Option<u64> {
-    metazone_notes(zones, NoteKind::Restore).iter().filter_map(|note| note.parse().ok()).max()
+    shared_facts(zones, SharedFactKind::Restore).iter().filter_map(|fact| fact.parse().ok()).max()
 }
 
 /// Finds the version that had this serial, which is older than the served one. `None` if the history ends before.

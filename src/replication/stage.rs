@@ -199,7 +199,7 @@ impl Replica {
         self.stage_metazone(&changes, by.noting(note))
     }
 
-    /// Stages a note with the last serial of a deleted zone.
+    /// Stages a stub with the last serial of a deleted zone.
     pub fn stage_remember(&mut self, origin: &Name, serial: u64, by: Author) -> Result<Staged, StageError> {
         if self.metazone().of(origin).next().is_some() {
             return Err(StageError::ZoneExists);

@@ -15,8 +15,8 @@ use crate::replica::check_content;
 use crate::serial_falls::with_fall_counted;
 use crate::state::ZoneState;
 use crate::{
-    Author, Metazone, MetazoneDraft, Changed, EditError, IncarnationId, ListedZone, Replica, StageError, Staged, Wanted,
-    Write, ZoneReplica,
+    Author, Changed, EditError, IncarnationId, ListedZone, Metazone, MetazoneDraft, Replica, StageError, Staged,
+    Wanted, Write, ZoneReplica,
 };
 
 /// The number of serials (RFC 1982). That far above, the served serial is the same again.
@@ -95,7 +95,8 @@ impl Replica {
         let metazone = self.metazone();
         let (transfers, others): (Vec<_>, Vec<_>) =
             metazone.of(origin).partition(|it| metazone.is_mirrored(it.incarnation));
-        let mut draft = MetazoneDraft::of_entries(transfers.iter().flat_map(|listed| metazone.remove(listed)).collect());
+        let mut draft =
+            MetazoneDraft::of_entries(transfers.iter().flat_map(|listed| metazone.remove(listed)).collect());
         draft.note(format!("transferred versions of zone {origin} dropped"));
         (!transfers.is_empty() && !others.is_empty()).then_some(draft)
     }

@@ -11,7 +11,7 @@ use grapevine_node::node::{Command, CommandError, Event as NodeEvent, NoVersion,
 use grapevine_node::working_copy::{
     Arrival, DirectoryKind, FileEffect, FileEvent, IncludeBases, SavedText, Text, TextHash, WorkingCopy, marker_of,
 };
-use grapevine_replication::{FileNote, FoundVersion, VersionName};
+use grapevine_replication::{FileBaseline, FoundVersion, VersionName};
 use rand::RngExt;
 
 use crate::workload::a_record;
@@ -87,7 +87,7 @@ pub struct Desk {
     pub files: BTreeMap<Name, Page>,
     /// Files that are open in an editor, which has locked them.
     pub locked: BTreeSet<Name>,
-    /// Notes about files outside the store. A crash can lose any of them.
+    /// Baselines of files outside the store. A crash can lose any of them.
     agreed: BTreeMap<Name, (TextHash, Option<Marker>)>,
     bases: BTreeMap<Name, IncludeBases>,
     pub copy: Option<WorkingCopy>,
@@ -108,11 +108,11 @@ impl World {
         machine.desk = Some(Desk { files, ..Desk::default() });
     }
 
-    /// The process starts: the working copy gets the notes from the store and beside it.
-    pub fn start_desk(&mut self, index: usize, notes: &[FileNote], stored: &ZoneSet, is_new: bool) {
+    /// The process starts: the working copy gets the baselines from the store and beside it.
+    pub fn start_desk(&mut self, index: usize, baselines: &[FileBaseline], stored: &ZoneSet, is_new: bool) {
         let machine = &mut self.machines[index];
         let Some(desk) = &mut machine.desk else { return };
-        let mut copy = WorkingCopy::new(&machine.name, DirectoryKind::Edited, notes, stored);
+        let mut copy = WorkingCopy::new(&machine.name, DirectoryKind::Edited, baselines, stored);
         for (origin, (hash, marker)) in &desk.agreed {
             if self.rng.random_bool(0.9) {
                 copy.remember(origin, *hash, *marker);
@@ -305,7 +305,7 @@ impl World {
                         desk.files.remove(origin);
                         desk.agreed.remove(origin);
                     }
-                    let forget = Command::Note(FileNote { zone: origin.clone(), note: None });
+                    let forget = Command::Baseline(FileBaseline { zone: origin.clone(), baseline: None });
                     self.do_later(index, origin, Chore::Ask(Box::new(forget)), 5);
                 }
                 FileEffect::Restore => match self.machines[index].served.get(origin).cloned() {

@@ -182,7 +182,7 @@ pub fn describe(writes: &[Write]) -> String {
         Write::History { entry, .. } => format!("history of {}", entry.zone),
         Write::Erase { incarnation, positions, .. } => format!("{incarnation:?} without {positions:?}"),
         Write::Facts(facts) => format!("facts of generation {}", facts.generation),
-        Write::FileNote(note) => format!("a note about the file of {}", note.zone),
+        Write::FileBaseline(baseline) => format!("a note about the file of {}", baseline.zone),
     };
     writes.iter().map(one).collect::<Vec<_>>().join(", ")
 }

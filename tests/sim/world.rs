@@ -157,7 +157,7 @@ impl World {
             sealer: Default::default(),
         };
         let saved = machine.disk.read();
-        let (notes, is_new) = (saved.file_notes.clone(), !saved.facts.initialised);
+        let (baselines, is_new) = (saved.file_baselines.clone(), !saved.facts.initialised);
         (machine.joins, machine.had_peers) = (config.joins || config.settings.discover, !saved.facts.peers.is_empty());
         machine.node = Some(Node::new(config, saved, now));
         let mut files: Vec<Zone> = match &machine.desk {
@@ -166,7 +166,7 @@ impl World {
         };
         files.iter_mut().filter(|_| machine.has_markers).for_each(|file| file.set_version([1; 8]));
         let stored = self.machines[index].node.as_ref().map_or_default(Node::served);
-        self.start_desk(index, &notes, &stored, is_new);
+        self.start_desk(index, &baselines, &stored, is_new);
         self.note(|| format!("start {index}"));
         self.handle(index, Event::FilesPreview(files.clone()));
         self.handle(index, Event::Files(files));

@@ -77,7 +77,10 @@ impl Decisions {
         };
         let said = checked.values().flat_map(|checked| &checked.said).map(text).collect();
         let edits = checked.into_iter().map(|(zone, checked)| (zone, checked.records));
-        Ok(Edits(edits.chain([(metazone_name(), entries.finish()?.0)]).filter(|(_, it)| !it.is_empty()).collect(), said))
+        Ok(Edits(
+            edits.chain([(metazone_name(), entries.finish()?.0)]).filter(|(_, it)| !it.is_empty()).collect(),
+            said,
+        ))
     }
 
     pub(super) fn check(&self, change: &BlockingChange) -> Result<Edits, ChangeRefused> {

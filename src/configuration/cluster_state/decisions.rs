@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use grapevine_dns::zone::{Name, ZoneSet, metazone_name};
-use grapevine_replication::{NoteKind, metazone_notes};
+use grapevine_replication::{SharedFactKind, shared_facts};
 
 use super::orphaned_rules::OrphanedRules;
 use crate::access::{Access, EndedSessions, Logout, Revocations, Rule, TsigKey, ZonePrivacy};
@@ -54,13 +54,14 @@ impl Decisions {
             next.views = Arc::new(Views::new(next.tables.all::<View>().map(|row| row.value)));
         }
         next.silent.clear();
-        for text in metazone_notes(zones, NoteKind::Silent) {
+        for text in shared_facts(zones, SharedFactKind::Silent) {
             let read = |(zone, since): (&str, &str)| Some((zone.parse().ok()?, since.parse().ok()?));
             if let Some((zone, since)) = text.split_once(' ').and_then(read) {
                 next.silent.entry(zone).or_default().insert(since);
             }
         }
-        next.expired = metazone_notes(zones, NoteKind::Expired).iter().filter_map(|text| text.parse().ok()).collect();
+        next.expired =
+            shared_facts(zones, SharedFactKind::Expired).iter().filter_map(|text| text.parse().ok()).collect();
         let remembers_others = *self.access.private.remembered() != zones.remembered_private;
         if remembers_others {
             Arc::make_mut(&mut next.access).private.remember(&zones.remembered_private);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use grapevine_dns::zone::{Change, Name, ViewName, ZoneSet};
-use grapevine_replication::{MissedChange, NoteKind, metazone_notes_of, change_metazone_notes};
+use grapevine_replication::{MissedChange, SharedFactKind, change_shared_facts, shared_facts_of};
 
 use super::ClusterSnapshot;
 use crate::access::{AccessRule, EndedSessions, Logout, Removal, Revocations, Rule, TsigKey, bounded};
@@ -94,8 +94,8 @@ pub enum EntryChange {
     Reseal(Trouble),
     /// Deletes the tombstones from before this time, in milliseconds since 1970.
     ExpireTombstones(u64),
-    /// Deletes these notes about aliases in their legacy form.
-    DropAliasNotes(Vec<String>),
+    /// Deletes these facts about aliases in their legacy form.
+    DropAliasFacts(Vec<String>),
 }
 
 impl From<RowChange> for EntryChange {
@@ -168,7 +168,7 @@ pub struct EntryDraft<'z> {
     views: ViewDraft,
     local: LocalDraft,
     observed: Vec<Change>,
-    /// The former secondary zones. The notes about their primaries are removed in one pass.
+    /// The former secondary zones. The facts about their primaries are removed in one pass.
     unfollowed: BTreeSet<Name>,
     notes: Vec<String>,
 }
@@ -245,8 +245,8 @@ impl EntryDraft<'_> {
             }
             EntryChange::Reseal(trouble) => self.rows.reseal(*trouble),
             EntryChange::ExpireTombstones(time_ms) => self.rows.expire_tombstones(*time_ms),
-            EntryChange::DropAliasNotes(notes) => {
-                self.observed.extend(change_metazone_notes(NoteKind::Alias, notes, &[]));
+            EntryChange::DropAliasFacts(facts) => {
+                self.observed.extend(change_shared_facts(SharedFactKind::Alias, facts, &[]));
             }
         }
         Ok(())
@@ -263,9 +263,11 @@ impl EntryDraft<'_> {
             self.change(&row)?;
         }
         self.write_local()?;
-        for kind in [NoteKind::Silent, NoteKind::Expired].into_iter().filter(|_| !self.unfollowed.is_empty()) {
-            let remove = metazone_notes_of(self.zones, kind, |zone| self.unfollowed.contains(zone));
-            self.observed.extend(change_metazone_notes(kind, &remove, &[]));
+        for kind in
+            [SharedFactKind::Silent, SharedFactKind::Expired].into_iter().filter(|_| !self.unfollowed.is_empty())
+        {
+            let remove = shared_facts_of(self.zones, kind, |zone| self.unfollowed.contains(zone));
+            self.observed.extend(change_shared_facts(kind, &remove, &[]));
         }
         let EntryDraft { rows, mut observed, mut notes, .. } = self;
         observed.extend(rows.finish());

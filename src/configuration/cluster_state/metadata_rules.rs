@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use grapevine_dns::net::network;
 use grapevine_dns::zone::Name;
-use grapevine_replication::ZoneNote;
+use grapevine_replication::Annotation;
 use percent_encoding::percent_decode_str;
 use serde::Deserialize;
 
@@ -66,17 +66,17 @@ impl RuleKind {
     }
 }
 
-/// The rules that the PowerDNS API has added for a zone, from the notes about it. Concurrent changes leave several notes.
-pub fn granted_rules(zone: &Name, notes: &[ZoneNote]) -> BTreeSet<String> {
-    grants(zone, notes).into_iter().map(|(rule, _)| rule).collect()
+/// The rules that the PowerDNS API has added for a zone, from the annotations about it. Concurrent changes leave several annotations.
+pub fn granted_rules(zone: &Name, annotations: &[Annotation]) -> BTreeSet<String> {
+    grants(zone, annotations).into_iter().map(|(rule, _)| rule).collect()
 }
 
 /// The same, each with the generation of the last deleted zone that its author knew. Early releases did not store that.
-pub(super) fn grants(zone: &Name, notes: &[ZoneNote]) -> Vec<(String, Option<u64>)> {
-    let versions = notes
+pub(super) fn grants(zone: &Name, annotations: &[Annotation]) -> Vec<(String, Option<u64>)> {
+    let versions = annotations
         .iter()
-        .filter(|note| note.rrset.is_none())
-        .filter_map(|note| serde_json::from_str::<StoredMetadata>(&note.text).ok());
+        .filter(|annotation| annotation.rrset.is_none())
+        .filter_map(|annotation| serde_json::from_str::<StoredMetadata>(&annotation.text).ok());
     let mut grants = Vec::new();
     for StoredMetadata { metadata, deleted_generations } in versions {
         for kind in RULE_KINDS {

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use grapevine_dns::zone::{Name, ZoneSet};
-use grapevine_replication::{has_notes, zone_notes};
+use grapevine_replication::{has_annotations, zone_annotations};
 
 use super::metadata_rules::grants;
 use crate::access::{AccessRule, Rule};
@@ -14,14 +14,14 @@ use crate::tables::{Kind, RowId, Tables};
 /// See the module.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct OrphanedRules {
-    /// Also has the other zones with a deleted predecessor and rules from the API, because their notes can change without a row.
+    /// Also has the other zones with a deleted predecessor and rules from the API, because their annotations can change without a row.
     by_zone: BTreeMap<Name, BTreeSet<String>>,
 }
 
 impl OrphanedRules {
     /// Those in a later version of the zones, in which these rows have changed.
     pub(super) fn after(&self, zones: &ZoneSet, tables: &Tables, changed: &BTreeSet<RowId>) -> OrphanedRules {
-        if !has_notes(zones) {
+        if !has_annotations(zones) {
             return OrphanedRules::default();
         }
         let zone_of = |id: &RowId| match id.table {
@@ -32,7 +32,7 @@ impl OrphanedRules {
         let orphans = |zone: Name| {
             let deleted =
                 tables.with_prefix::<DeletedZone>(&format!("{zone} ")).into_iter().rfind(|it| !it.is_restored)?;
-            let grants = Some(grants(&zone, &zone_notes(zones, &zone))).filter(|grants| !grants.is_empty())?;
+            let grants = Some(grants(&zone, &zone_annotations(zones, &zone))).filter(|grants| !grants.is_empty())?;
             let (outdated, current): (Vec<_>, Vec<_>) =
                 grants.into_iter().partition(|(_, known)| known.is_some_and(|known| known < deleted.generation));
             let is_orphan =

@@ -56,8 +56,8 @@ struct SimNode {
     part: usize,
     clock_s: i64,
     key_timer: ChangeTimer,
-    /// Its note on the parent.
-    note: Option<ParentNote>,
+    /// Its fact on the parent.
+    fact: Option<ParentFact>,
     parent_timer: ChangeTimer,
     alone_since_s: Option<u32>,
 }
@@ -131,7 +131,7 @@ impl World {
             part: 0,
             clock_s: 0,
             key_timer: ChangeTimer::default(),
-            note: None,
+            fact: None,
             parent_timer: ChangeTimer::default(),
             alone_since_s: None,
         };
@@ -168,12 +168,12 @@ impl World {
             }
             let mut zone = self.nodes[index].zone.clone();
             reached.iter().for_each(|other| zone.merge(&self.nodes[*other].zone));
-            let note = ParentNote::joined(reached.iter().filter_map(|other| self.nodes[*other].note.clone()));
+            let fact = ParentFact::joined(reached.iter().filter_map(|other| self.nodes[*other].fact.clone()));
             for other in reached {
                 // Some get it later.
                 if self.rng.random_bool(0.9) {
                     self.nodes[other].zone = zone.clone();
-                    self.nodes[other].note.clone_from(&note);
+                    self.nodes[other].fact.clone_from(&fact);
                 }
             }
         }
@@ -221,13 +221,13 @@ impl World {
         let node = &mut self.nodes[index];
         let (clock_s, origin) = (node.now_s(now_s), "example.".parse().expect("a name"));
         if let Some(next) =
-            ParentNote::next(node.note.as_ref(), &origin, &found, KEY_TTL, clock_s).filter(|_| has_right_clock)
+            ParentFact::next(node.fact.as_ref(), &origin, &found, KEY_TTL, clock_s).filter(|_| has_right_clock)
         {
-            node.note = Some(next);
+            node.fact = Some(next);
         }
-        let note = node.note.as_ref()?;
-        let age_s = node.parent_timer.age_s(note.since_s, node.now(now_s));
-        (note.ds == found.ds).then(|| note.records(found.is_direct, age_s))
+        let fact = node.fact.as_ref()?;
+        let age_s = node.parent_timer.age_s(fact.since_s, node.now(now_s));
+        (fact.ds == found.ds).then(|| fact.records(found.is_direct, age_s))
     }
 
     /// The maintenance that each node runs once a minute in a real cluster.

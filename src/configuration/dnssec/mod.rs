@@ -38,7 +38,7 @@ pub use change_timer::ChangeTimer;
 pub use key::{Algorithm, UnknownAlgorithm, ZoneKey};
 pub use key_file::{KeyFileError, public_key, read_key};
 pub use key_stage::{KeyStage, LeavingReason, is_revoked};
-pub use parent::{Departure, ParentAnswer, ParentNote, ParentRecords};
+pub use parent::{Departure, ParentAnswer, ParentFact, ParentRecords};
 pub use period::{PARTS, Period};
 pub use plan::{KeyUse, PlanId, PlannedKey, SigningPlan};
 pub use providers::Unserved;

@@ -20,7 +20,7 @@ const NONE: &str = "-";
 
 /// The last known DS records of a zone: `ORIGIN SINCE SETTLED TTL DS UNSIGNED`.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ParentNote {
+pub struct ParentFact {
     /// The zone.
     pub origin: Name,
     /// Their rdata, sorted.
@@ -35,36 +35,36 @@ pub struct ParentNote {
     pub unsigned_s: Option<u32>,
 }
 
-impl ParentNote {
-    /// The next note, if there is something new. A validator that has used a DS record trusts the keys of the zone for
+impl ParentFact {
+    /// The next fact, if there is something new. A validator that has used a DS record trusts the keys of the zone for
     /// their own TTL, `key_ttl`, also after the DS record has expired.
     pub fn next(
-        known: Option<&ParentNote>,
+        known: Option<&ParentFact>,
         origin: &Name,
         found: &ParentAnswer,
         key_ttl: u32,
         now_s: u32,
-    ) -> Option<ParentNote> {
+    ) -> Option<ParentFact> {
         let mut ds = found.ds.clone();
         ds.sort();
         ds.dedup();
         let known_ttl = known.and_then(|known| known.ttl);
         let ttl = found.ttl.or(known_ttl);
         if let Some(known) = known.filter(|known| known.ds == ds) {
-            return (ttl != known.ttl).then(|| ParentNote { ttl, ..known.clone() });
+            return (ttl != known.ttl).then(|| ParentFact { ttl, ..known.clone() });
         }
         let forgotten_after_s = ttl.max(known_ttl).unwrap_or(UNKNOWN_TTL_S).saturating_add(key_ttl);
         let settled_s = now_s.saturating_add(forgotten_after_s);
         let unsigned_s = known.and_then(|known| known.unsigned_s);
-        Some(ParentNote { origin: origin.clone(), ds, since_s: now_s, settled_s, ttl, unsigned_s })
+        Some(ParentFact { origin: origin.clone(), ds, since_s: now_s, settled_s, ttl, unsigned_s })
     }
 
-    /// Merges several notes. Partitioned members can each have recorded a change.
-    pub fn joined(notes: impl IntoIterator<Item = ParentNote>) -> Option<ParentNote> {
-        notes.into_iter().reduce(|one, other| {
+    /// Merges several facts. Partitioned members can each have recorded a change.
+    pub fn joined(facts: impl IntoIterator<Item = ParentFact>) -> Option<ParentFact> {
+        facts.into_iter().reduce(|one, other| {
             let settled_s = one.settled_s.max(other.settled_s);
             let last = if (one.since_s, &one.ds) < (other.since_s, &other.ds) { other } else { one };
-            ParentNote { settled_s, ..last }
+            ParentFact { settled_s, ..last }
         })
     }
 
@@ -76,7 +76,7 @@ impl ParentNote {
     }
 }
 
-impl fmt::Display for ParentNote {
+impl fmt::Display for ParentFact {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ds: Vec<String> = self.ds.iter().map(|ds| HEXLOWER.encode(ds)).collect();
         let ds = if ds.is_empty() { NONE.to_owned() } else { ds.join(",") };
@@ -86,15 +86,15 @@ impl fmt::Display for ParentNote {
     }
 }
 
-impl FromStr for ParentNote {
+impl FromStr for ParentFact {
     type Err = ();
 
-    fn from_str(text: &str) -> Result<ParentNote, ()> {
+    fn from_str(text: &str) -> Result<ParentFact, ()> {
         let words: Vec<&str> = text.split(' ').collect();
         let [origin, since_s, settled_s, ttl, ds, unsigned_s, ..] = words[..] else { return Err(()) };
         let ds = ds.split(',').filter(|ds| *ds != NONE).map(|ds| HEXLOWER.decode(ds.as_bytes()).map_err(drop));
         let number = |text: &str| if text == NONE { Ok(None) } else { text.parse().map(Some).map_err(drop) };
-        Ok(ParentNote {
+        Ok(ParentFact {
             origin: origin.parse().map_err(drop)?,
             ds: ds.collect::<Result<_, ()>>()?,
             since_s: since_s.parse().map_err(drop)?,
@@ -180,30 +180,30 @@ mod tests {
     #[test]
     fn a_removed_record_counts_until_no_cache_has_it() {
         let origin: Name = "corp.example.".parse().expect("a name");
-        let next = |known: Option<&ParentNote>, found: ParentAnswer, now_s| {
-            ParentNote::next(known, &origin, &found, HOUR, now_s).expect("something new")
+        let next = |known: Option<&ParentFact>, found: ParentAnswer, now_s| {
+            ParentFact::next(known, &origin, &found, HOUR, now_s).expect("something new")
         };
-        let departure = |note: &ParentNote, age_s| ParentRecords::departure(Some(&note.records(true, age_s)));
+        let departure = |fact: &ParentFact, age_s| ParentRecords::departure(Some(&fact.records(true, age_s)));
         let unknown = next(None, found(&[], None), 1000);
         assert_eq!(departure(&unknown, 0), Departure::Later(UNKNOWN_TTL_S + HOUR));
-        assert_eq!(ParentNote::next(Some(&unknown), &origin, &found(&[], None), HOUR, 2000), None);
+        assert_eq!(ParentFact::next(Some(&unknown), &origin, &found(&[], None), HOUR, 2000), None);
         let named = next(Some(&unknown), found(&[2, 1, 2], Some(24 * HOUR)), 2000);
         assert_eq!((named.ds.len(), departure(&named, 900_000)), (2, Departure::Named(25 * HOUR)));
         let gone = next(Some(&named), found(&[], None), 5000);
         assert_eq!(departure(&gone, 24 * HOUR), Departure::Later(HOUR));
         assert_eq!(departure(&gone, 25 * HOUR), Departure::Safe);
         assert_eq!(ParentRecords::departure(None), Departure::Unknown);
-        for note in [unknown, named, gone] {
-            assert_eq!(note.to_string().parse(), Ok(note));
+        for fact in [unknown, named, gone] {
+            assert_eq!(fact.to_string().parse(), Ok(fact));
         }
-        assert_eq!("corp.example. 1 2".parse::<ParentNote>(), Err(()));
+        assert_eq!("corp.example. 1 2".parse::<ParentFact>(), Err(()));
     }
 
     #[test]
-    fn the_golden_text_of_a_note() {
+    fn the_golden_text_of_a_fact() {
         let origin = "corp.example.".parse().expect("a name");
         let ds = vec![vec![1, 2, 13, 2, 171]];
-        let note = ParentNote { origin, ds, since_s: 10, settled_s: 20, ttl: Some(5), unsigned_s: None };
-        assert_eq!(note.to_string(), "corp.example. 10 20 5 01020d02ab -");
+        let fact = ParentFact { origin, ds, since_s: 10, settled_s: 20, ttl: Some(5), unsigned_s: None };
+        assert_eq!(fact.to_string(), "corp.example. 10 20 5 01020d02ab -");
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use grapevine_dns::zone::{Change, Rdata, Record, Soa, ZoneContent, ZoneSet};
-use grapevine_replication::{Metazone, IncarnationId, ListedZone, metazone_genesis, change_metazone_notes};
+use grapevine_replication::{IncarnationId, ListedZone, Metazone, change_shared_facts, metazone_genesis};
 
 use super::*;
 use crate::registry::TABLES;
@@ -39,14 +39,14 @@ fn catalog(origin: &str, zones: &[(&str, &str, Option<&str>)]) -> Zone {
 }
 
 /// The published zones of a cluster that consumes the catalogs `old.` and `new.`, and serves the zone as one that came
-/// from a primary. `taken` are the notes about zones in several catalogs.
+/// from a primary. `taken` are the facts about zones in several catalogs.
 fn published(catalogs: [&Zone; 2], taken: &[String]) -> ClusterSnapshot {
     let mut draft = TableDraft::new(Tables::new(&TABLES, Default::default()), Author::default());
     for mirror in ["new. 192.0.2.2:53 catalog", "old. 192.0.2.1:53 catalog"] {
         draft.change(&RowChange::put(&mirror.parse::<SecondaryZone>().expect("a zone"))).expect("a valid row");
     }
     let mut changes = draft.finish();
-    changes.extend(change_metazone_notes(NoteKind::Member, &[], taken));
+    changes.extend(change_shared_facts(SharedFactKind::Member, &[], taken));
     for (id, origin) in [(7, ZONE), (8, "old."), (9, "new.")] {
         let member = ListedZone { origin: name(origin), generation: 1, incarnation: IncarnationId([id; 16]) };
         changes.extend(Metazone::list(&member).into_iter().chain([Metazone::list_as_mirrored(&member)]));

@@ -11,10 +11,10 @@
 //! Replicated edits are idempotent, and run again if an old form arrives late or by an undo. For the last two forms,
 //! `late_removals` applies concurrent removals, and `screen` refuses new records. `docs/internals/migration.md` has the reasons.
 
-pub(crate) mod metazone;
 mod format_row;
 mod imported;
 mod late_removals;
+pub(crate) mod metazone;
 mod old_records;
 pub(crate) mod policy;
 mod screen;

@@ -294,8 +294,9 @@ impl Caller {
 
     /// Whether the client may read the records of a zone, also earlier ones.
     pub fn may_read(&self, zones: &ClusterSnapshot, zone: &Name) -> bool {
-        let is_named =
-            || self.names(zones, zone) && !zones.kind_of(zone).is_managed() && zones.kind_of(zone) != ZoneKind::Metazone;
+        let is_named = || {
+            self.names(zones, zone) && !zones.kind_of(zone).is_managed() && zones.kind_of(zone) != ZoneKind::Metazone
+        };
         !self.is_public_reader || zones.allows(zone, ZoneOperation::ReadPublicly) || is_named()
     }
 

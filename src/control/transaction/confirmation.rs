@@ -121,7 +121,8 @@ impl Transactions {
         let Some((wait, deadline)) = wait.filter(|_| !results.iter().all(has_waited)) else { return results.to_vec() };
         let wait = move || Wait { timeout: remaining(deadline), ..wait };
         let of_metazone = async {
-            let is_changed = parts.iter().any(is_in_metazone) || results.iter().any(|(zone, _)| *zone == metazone_name());
+            let is_changed =
+                parts.iter().any(is_in_metazone) || results.iter().any(|(zone, _)| *zone == metazone_name());
             if is_changed { self.await_zone(metazone_name(), None, wait()).await } else { None }
         };
         let of_zone = |(zone, applied): (Name, Applied)| async move {
@@ -156,7 +157,7 @@ pub(super) fn remaining(deadline: Instant) -> Duration {
 fn is_in_metazone(part: &Part) -> bool {
     match part {
         Part::Config(change) => change.zone() == metazone_name() || change.edits_two_zones(),
-        Part::Delete(_) | Part::Notes { .. } | Part::Unmirror(_) => true,
+        Part::Delete(_) | Part::Annotations { .. } | Part::Unmirror(_) => true,
         _ => false,
     }
 }

@@ -9,7 +9,7 @@ use grapevine_configuration::cluster_state::{
 };
 use grapevine_dns::zone::Name;
 use grapevine_node::node::{Declare, Part, Transaction};
-use grapevine_replication::{ZoneNote, rrset_notes, zone_notes};
+use grapevine_replication::{Annotation, rrset_annotations, zone_annotations};
 
 use super::diagnostic::{Diagnostic, WarningCode};
 use super::state::Transactions;
@@ -43,8 +43,8 @@ impl Transactions {
             self.validators().find_map(|it| it.refusal(&transaction.parts)).map_or(Ok(()), Err)?;
             // A caller with permissions for records cannot create a zone, which is checked only for a single deployment.
             if caller.record_access().is_none() {
-                for (zone, remove) in self.orphaned_notes(&transaction.parts) {
-                    transaction.parts.push(Part::Notes { zone, remove, add: Vec::new() });
+                for (zone, remove) in self.orphaned_annotations(&transaction.parts) {
+                    transaction.parts.push(Part::Annotations { zone, remove, add: Vec::new() });
                 }
             }
         }
@@ -86,7 +86,7 @@ impl Transactions {
                 *changes = self.permissions.permitted(caller, &origin, std::mem::take(changes))?;
                 Ok(())
             }
-            Part::Notes { zone, .. } => require(Needs::RecordEditor, zone),
+            Part::Annotations { zone, .. } => require(Needs::RecordEditor, zone),
             // Its changes are checked once they are known.
             Part::Declare(_) if is_single_deployment => require(Needs::RecordEditor, &origin),
             Part::Create(_) | Part::Restore(_) => {
@@ -103,7 +103,7 @@ impl Transactions {
 
     /// The comments and metadata that new zones would inherit. They were written concurrently with a deletion, or a node of
     /// an earlier release has left them. The node removes their access rules with them.
-    fn orphaned_notes(&self, parts: &[Part]) -> Vec<(Name, Vec<ZoneNote>)> {
+    fn orphaned_annotations(&self, parts: &[Part]) -> Vec<(Name, Vec<Annotation>)> {
         let zones = self.cluster.zones.load();
         let created = |part: &Part| match part {
             Part::Create(_) | Part::Declare(Declare { expect: None, .. }) => Some(part.zone()),
@@ -114,13 +114,13 @@ impl Transactions {
             _ => None,
         };
         let removal = |zone: Name| {
-            let is_stated = |note: &ZoneNote| {
+            let is_stated = |annotation: &Annotation| {
                 parts
                     .iter()
-                    .any(|it| matches!(it, Part::Notes { zone: own, add, .. } if *own == zone && add.contains(note)))
+                    .any(|it| matches!(it, Part::Annotations { zone: own, add, .. } if *own == zone && add.contains(annotation)))
             };
-            let mut remove = [zone_notes(&zones, &zone), rrset_notes(&zones, &zone)].concat();
-            remove.retain(|note| !is_stated(note));
+            let mut remove = [zone_annotations(&zones, &zone), rrset_annotations(&zones, &zone)].concat();
+            remove.retain(|annotation| !is_stated(annotation));
             (!remove.is_empty()).then_some((zone, remove))
         };
         parts.iter().filter_map(created).filter(|zone| zones.is_vacant(zone)).filter_map(removal).collect()

@@ -12,7 +12,7 @@ use grapevine_control::cluster::{Cluster, CommandFailed};
 use grapevine_dns::zone::{Name, Zone, metazone_name, serial_gt};
 use grapevine_io::host::wall_ms;
 use grapevine_node::node::{Command, CommandError, Edit};
-use grapevine_replication::{MetazoneDraft, EditSource, NoteKind, metazone_notes};
+use grapevine_replication::{EditSource, MetazoneDraft, SharedFactKind, shared_facts};
 
 /// The file that `grapevine restore` leaves in the data directory, until the node has completed the restore. It has the time of
 /// the backup, in milliseconds since 1970.
@@ -57,8 +57,8 @@ impl Job for RestoreJob {
             let raises = some.iter().map(|(zone, serial)| self.raise(zone, *serial));
             join_all(raises).await.into_iter().collect::<Result<(), _>>()?;
         }
-        let earlier = metazone_notes(&self.cluster.zones.load(), NoteKind::Restore);
-        self.cluster.execute(Command::notes(NoteKind::Restore, earlier, vec![wall_ms().to_string()])).await?;
+        let earlier = shared_facts(&self.cluster.zones.load(), SharedFactKind::Restore);
+        self.cluster.execute(Command::facts(SharedFactKind::Restore, earlier, vec![wall_ms().to_string()])).await?;
         if let Err(error) = fs::remove_file(&self.file) {
             tracing::warn!(file = %self.file.display(), %error, "each start raises all serials until this file is removed");
         }

@@ -1,5 +1,5 @@
 //! Remembers the device that last had each address which a group or a rule names, so that these still apply to it at another
-//! address after all nodes have restarted. The holders are notes in the metazone: `ADDRESS MAC`.
+//! address after all nodes have restarted. The holders are shared facts: `ADDRESS MAC`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -15,7 +15,7 @@ use grapevine_dns::net::HardwareAddress;
 use grapevine_dns::zone::metazone_name;
 use grapevine_io::pace::pause_after;
 use grapevine_node::node::Command;
-use grapevine_replication::{NoteKind, metazone_notes};
+use grapevine_replication::{SharedFactKind, shared_facts};
 use tokio::time::Instant;
 
 use super::state::DevicesFeature;
@@ -25,7 +25,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// The pause after a change. Two devices that use one address in turns must not fill the metazone's log.
 const PAUSE_AFTER_CHANGE: Duration = Duration::from_secs(2);
 
-/// Keeps the notes current when addresses change hands.
+/// Keeps the facts current when addresses change hands.
 pub(super) struct HolderJob(pub(super) Arc<DevicesFeature>);
 
 /// The addresses that groups, named devices and rules name, with the versions of the metazone and of `rpz` that they are from.
@@ -72,35 +72,35 @@ impl NamedAddresses {
 }
 
 impl DevicesFeature {
-    /// Makes the notes equal to the devices that this node knows. Returns whether they have changed.
+    /// Makes the facts equal to the devices that this node knows. Returns whether they have changed.
     pub(super) async fn note_holders(&self) -> Result<bool, CommandFailed> {
-        // The job and a client's change take turns, so that only one of them writes a note.
+        // The job and a client's change take turns, so that only one of them writes a fact.
         let mut named = self.named.lock().await;
         let zones = Arc::clone(&self.cluster.zones.load());
         named.update(&zones);
-        let notes = BTreeSet::from_iter(metazone_notes(&zones, NoteKind::Holder));
-        let noted = BTreeMap::from_iter(notes.iter().filter_map(|note| parse(note)));
+        let facts = BTreeSet::from_iter(shared_facts(&zones, SharedFactKind::Holder));
+        let noted = BTreeMap::from_iter(facts.iter().filter_map(|fact| parse(fact)));
         let unlogged = Vec::from_iter(self.unlogged.borrow().iter().filter_map(GroupMember::address));
-        let note = |address: &IpAddr| {
+        let fact = |address: &IpAddr| {
             let holder = self.known.holder_of(*address, noted.get(address).copied())?;
             Some(format!("{address} {holder}"))
         };
-        let wanted = BTreeSet::from_iter(named.addresses.iter().chain(&unlogged).filter_map(note));
-        if wanted != notes {
-            let [remove, add] = [&notes - &wanted, &wanted - &notes].map(Vec::from_iter);
-            self.cluster.execute(Command::notes(NoteKind::Holder, remove, add)).await?;
+        let wanted = BTreeSet::from_iter(named.addresses.iter().chain(&unlogged).filter_map(fact));
+        if wanted != facts {
+            let [remove, add] = [&facts - &wanted, &wanted - &facts].map(Vec::from_iter);
+            self.cluster.execute(Command::facts(SharedFactKind::Holder, remove, add)).await?;
         }
-        Ok(wanted != notes)
+        Ok(wanted != facts)
     }
 
     /// Learns the noted holders of the addresses that this node has not seen a device at.
     pub(super) fn recall_holders(&self) {
-        let notes = metazone_notes(&self.cluster.zones.load(), NoteKind::Holder);
-        notes.iter().filter_map(|note| parse(note)).for_each(|(address, holder)| self.known.recall(address, holder));
+        let facts = shared_facts(&self.cluster.zones.load(), SharedFactKind::Holder);
+        facts.iter().filter_map(|fact| parse(fact)).for_each(|(address, holder)| self.known.recall(address, holder));
     }
 }
 
-fn parse(note: &str) -> Option<(IpAddr, HardwareAddress)> {
-    let (address, holder) = note.split_once(' ')?;
+fn parse(fact: &str) -> Option<(IpAddr, HardwareAddress)> {
+    let (address, holder) = fact.split_once(' ')?;
     Some((address.parse().ok()?, holder.parse().ok()?))
 }

@@ -4,25 +4,25 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use grapevine_configuration::dnssec::{Departure, ParentAnswer, ParentNote, ParentRecords};
+use grapevine_configuration::dnssec::{Departure, ParentAnswer, ParentFact, ParentRecords};
 use grapevine_dns::text::span;
 use grapevine_dns::zone::{Name, RecordType, Zone, is_wire_occluded};
 use grapevine_node::node::Command;
-use grapevine_replication::{NoteKind, metazone_notes};
+use grapevine_replication::{SharedFactKind, shared_facts};
 
 use super::state::{DnssecFeature, now_s};
 
 impl DnssecFeature {
     /// The last known DS records of all zones that are or were signed.
-    pub(super) fn parent_notes(&self) -> HashMap<Name, ParentNote> {
-        let mut notes = HashMap::<Name, ParentNote>::new();
-        for text in metazone_notes(&self.cluster.zones.load(), NoteKind::Parent) {
-            let Ok(note) = text.parse::<ParentNote>() else { continue };
-            let known = notes.remove(&note.origin);
-            let joined = ParentNote::joined(known.into_iter().chain([note]));
-            notes.extend(joined.map(|note| (note.origin.clone(), note)));
+    pub(super) fn parent_facts(&self) -> HashMap<Name, ParentFact> {
+        let mut facts = HashMap::<Name, ParentFact>::new();
+        for text in shared_facts(&self.cluster.zones.load(), SharedFactKind::Parent) {
+            let Ok(fact) = text.parse::<ParentFact>() else { continue };
+            let known = facts.remove(&fact.origin);
+            let joined = ParentFact::joined(known.into_iter().chain([fact]));
+            facts.extend(joined.map(|fact| (fact.origin.clone(), fact)));
         }
-        notes
+        facts
     }
 
     /// Whether a zone is signed, by this cluster or elsewhere.
@@ -39,41 +39,41 @@ impl DnssecFeature {
 
     /// The DS records of a zone at its parent now. `None` if they cannot be determined.
     pub(super) async fn parent_records(&self, origin: &Name) -> Option<ParentRecords> {
-        let known = self.parent_notes().remove(origin);
-        let (note, records) = self.look_at_parent(origin, known.as_ref()).await?;
-        if known.as_ref() != Some(&note) {
-            self.replace_notes(vec![(origin.clone(), Some(note))]).await;
+        let known = self.parent_facts().remove(origin);
+        let (fact, records) = self.look_at_parent(origin, known.as_ref()).await?;
+        if known.as_ref() != Some(&fact) {
+            self.replace_facts(vec![(origin.clone(), Some(fact))]).await;
         }
         Some(records)
     }
 
-    /// Queries the DS records of a zone. `known` is the last note about them. Returns the next one, too.
+    /// Queries the DS records of a zone. `known` is the last fact about them. Returns the next one, too.
     pub(super) async fn look_at_parent(
         &self,
         origin: &Name,
-        known: Option<&ParentNote>,
-    ) -> Option<(ParentNote, ParentRecords)> {
+        known: Option<&ParentFact>,
+    ) -> Option<(ParentFact, ParentRecords)> {
         let found = self.find_parent_records(origin).await?;
         let now = self.clock.now();
-        let next = ParentNote::next(known, origin, &found, self.key_ttl(origin), (now.wall_ms / 1000) as u32);
-        let note = next.or_else(|| known.cloned())?;
+        let next = ParentFact::next(known, origin, &found, self.key_ttl(origin), (now.wall_ms / 1000) as u32);
+        let fact = next.or_else(|| known.cloned())?;
         let mut timers = self.parents.lock();
-        let records = note.records(found.is_direct, timers.entry(origin.clone()).or_default().age_s(note.since_s, now));
-        Some((note, records))
+        let records = fact.records(found.is_direct, timers.entry(origin.clone()).or_default().age_s(fact.since_s, now));
+        Some((fact, records))
     }
 
-    /// Replaces the notes on the parents of these zones, for all members.
-    pub(super) async fn replace_notes(&self, notes: Vec<(Name, Option<ParentNote>)>) {
-        // The note of a node with a wrong clock would mislead others.
-        if notes.is_empty() || self.check_clock(&*self.cluster.node_status().await).await.is_err() {
+    /// Replaces the facts on the parents of these zones, for all members.
+    pub(super) async fn replace_facts(&self, facts: Vec<(Name, Option<ParentFact>)>) {
+        // A fact from a node with a wrong clock would mislead others.
+        if facts.is_empty() || self.check_clock(&*self.cluster.node_status().await).await.is_err() {
             return;
         }
-        let notes: HashMap<Name, Option<ParentNote>> = notes.into_iter().collect();
-        let mut remove = metazone_notes(&self.cluster.zones.load(), NoteKind::Parent);
+        let facts: HashMap<Name, Option<ParentFact>> = facts.into_iter().collect();
+        let mut remove = shared_facts(&self.cluster.zones.load(), SharedFactKind::Parent);
         // Entries of a later release stay.
-        remove.retain(|text| text.parse().is_ok_and(|note: ParentNote| notes.contains_key(&note.origin)));
-        let add = notes.into_values().flatten().map(|note| note.to_string()).collect();
-        if let Err(error) = self.cluster.submit(Command::notes(NoteKind::Parent, remove, add)).await {
+        remove.retain(|text| text.parse().is_ok_and(|fact: ParentFact| facts.contains_key(&fact.origin)));
+        let add = facts.into_values().flatten().map(|fact| fact.to_string()).collect();
+        if let Err(error) = self.cluster.submit(Command::facts(SharedFactKind::Parent, remove, add)).await {
             tracing::warn!(error = error.message(), "the DS records of parent zones are not noted");
         }
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::{StreamExt, stream};
 use grapevine_configuration::cluster_state::{ClusterSnapshot, ZoneKind};
 use grapevine_configuration::dnssec::{
-    ChangeTimer, KeyUse, Memory, ParentNote, ParentRecords, SigningPlan, Situation, next_plan, next_step,
+    ChangeTimer, KeyUse, Memory, ParentFact, ParentRecords, SigningPlan, Situation, next_plan, next_step,
 };
 use grapevine_control::api::ApiError;
 use grapevine_control::cluster::jobs::Job;
@@ -154,20 +154,20 @@ impl DnssecFeature {
         is_mine: &(dyn Fn(&Name) -> bool + Sync),
         observed: &mut HashMap<Name, Observed>,
     ) -> HashMap<Name, ParentRecords> {
-        let (notes, now_s) = (self.parent_notes(), now_s());
+        let (facts, now_s) = (self.parent_facts(), now_s());
         let changing = plans.iter().filter(|plan| plan.keys.iter().any(|planned| planned.is_for != KeyUse::Current));
-        let unsettled = notes.values().filter(|note| note.settled_s > now_s || note.unsigned_s.is_some());
+        let unsettled = facts.values().filter(|fact| fact.settled_s > now_s || fact.unsigned_s.is_some());
         let urgent: HashSet<&Name> =
-            changing.map(|plan| &plan.origin).chain(unsettled.map(|note| &note.origin)).collect();
+            changing.map(|plan| &plan.origin).chain(unsettled.map(|fact| &fact.origin)).collect();
         let mut all = BTreeSet::from_iter(plans.iter().map(|plan| plan.origin.clone()));
         for zone in self.cluster.zones.load().of_kinds(ZoneKind::is_zone).filter(|zone| zone.is_signed()) {
             all.insert(zone.origin().clone());
         }
-        observed.retain(|zone, _| all.contains(zone) || notes.contains_key(zone));
+        observed.retain(|zone, _| all.contains(zone) || facts.contains_key(zone));
         let is_due = |zone: &Name| observed.get(zone).is_none_or(|observed| observed.is_due(urgent.contains(zone)));
-        let due = all.iter().chain(notes.keys()).filter(|zone| is_mine(zone) && is_due(zone));
+        let due = all.iter().chain(facts.keys()).filter(|zone| is_mine(zone) && is_due(zone));
         let due: BTreeSet<Name> = due.cloned().collect();
-        let known = &notes;
+        let known = &facts;
         let look = |zone: Name| async move {
             let answer = self.look_at_parent(&zone, known.get(&zone)).await;
             (zone, answer)
@@ -177,30 +177,30 @@ impl DnssecFeature {
         for (zone, answer) in answers {
             let observed = observed.entry(zone.clone()).or_default();
             (observed.asked, observed.step) = (Some(Instant::now()), None);
-            let known = notes.get(&zone);
-            let (note, records) = answer.map_or((known.cloned(), None), |(note, records)| (Some(note), Some(records)));
-            let note = note.and_then(|note| self.with_signatures(note, records.as_ref()));
-            if note.as_ref() != known {
-                changed.push((zone.clone(), note));
+            let known = facts.get(&zone);
+            let (fact, records) = answer.map_or((known.cloned(), None), |(fact, records)| (Some(fact), Some(records)));
+            let fact = fact.and_then(|fact| self.with_signatures(fact, records.as_ref()));
+            if fact.as_ref() != known {
+                changed.push((zone.clone(), fact));
             }
             parents.extend(records.map(|records| (zone, records)));
         }
-        self.replace_notes(changed).await;
+        self.replace_facts(changed).await;
         parents
     }
 
-    /// The note with the time since which the zone is unsigned. It is dropped when the parent's DS records are gone, or
+    /// The fact with the time since which the zone is unsigned. It is dropped when the parent's DS records are gone, or
     /// the zone was deleted long ago.
-    fn with_signatures(&self, note: ParentNote, parent: Option<&ParentRecords>) -> Option<ParentNote> {
-        if self.has_signatures(&note.origin) {
-            return Some(ParentNote { unsigned_s: None, ..note });
+    fn with_signatures(&self, fact: ParentFact, parent: Option<&ParentRecords>) -> Option<ParentFact> {
+        if self.has_signatures(&fact.origin) {
+            return Some(ParentFact { unsigned_s: None, ..fact });
         }
-        let since_s = note.unsigned_s.unwrap_or_else(now_s);
+        let since_s = fact.unsigned_s.unwrap_or_else(now_s);
         let is_old = now_s().saturating_sub(since_s) > WATCHED_S;
-        let has_moved = is_old && self.cluster.zones.load().get(&note.origin).is_none();
-        let has_keys_of_base = self.has_signatures(&note.origin.without_view());
+        let has_moved = is_old && self.cluster.zones.load().get(&fact.origin).is_none();
+        let has_keys_of_base = self.has_signatures(&fact.origin.without_view());
         let is_over = has_moved || has_keys_of_base || parent.is_some_and(|parent| parent.ds.is_empty());
-        (!is_over).then_some(ParentNote { unsigned_s: Some(since_s), ..note })
+        (!is_over).then_some(ParentFact { unsigned_s: Some(since_s), ..fact })
     }
 
     /// How long caches and secondaries can hold earlier answers, if that decides the rollover timing.

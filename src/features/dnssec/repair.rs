@@ -25,7 +25,8 @@ impl DnssecFeature {
                     && (!zone.is_signed() || publishes_key_of(zone, &plan))
             });
             let is_of_deleted_zone = || {
-                let stub = zones.get(&metazone_name()).and_then(|metazone| deleted_zones(metazone).remove(&plan.origin));
+                let stub =
+                    zones.get(&metazone_name()).and_then(|metazone| deleted_zones(metazone).remove(&plan.origin));
                 stub.is_some_and(|stub| !serial_gt(plan.from_serial, served_serial(stub.serial)))
             };
             if is_pending && !plan.keys.is_empty() && !is_recent(&plan) && !is_of_deleted_zone() {

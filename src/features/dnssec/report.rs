@@ -168,16 +168,16 @@ impl DnssecFeature {
                 "the program fails to sign {zone}, which is a bug: `grapevine dnssec unsign {zone} --now --yes` ends the attempts"
             )).about(&zone)
         });
-        let notes = self.parent_notes();
-        let unsigned = notes.values().filter(|note| !note.ds.is_empty() && !self.has_signatures(&note.origin));
-        let unsigned = BTreeSet::from_iter(unsigned.map(|note| &note.origin)).into_iter().map(|zone| {
+        let facts = self.parent_facts();
+        let unsigned = facts.values().filter(|fact| !fact.ds.is_empty() && !self.has_signatures(&fact.origin));
+        let unsigned = BTreeSet::from_iter(unsigned.map(|fact| &fact.origin)).into_iter().map(|zone| {
             Problem::Zones.says(format!(
                 "the parent zone has a DS record for {zone}, which is not signed here any more: validating resolvers \
                  reject its answers until the record is removed there"
             )).about(zone)
         });
         let has_wrong_ds = |plan: &SigningPlan| {
-            let Some(all) = notes.get(&plan.origin).map(|note| note.records(true, 0)) else { return false };
+            let Some(all) = facts.get(&plan.origin).map(|fact| fact.records(true, 0)) else { return false };
             let is_wrong = |records: &ParentRecords| SigningStep::of(plan, Some(records)) == SigningStep::WrongDs;
             // The right record in one view does not help the clients of another.
             let parents = self.parents_in_views(&plan.origin).into_iter().chain(self.local_parent(&plan.origin));

@@ -13,7 +13,9 @@ use grapevine_dns::master::rdata_to_text;
 use grapevine_dns::text::shell_word;
 use grapevine_dns::zone::Name;
 use grapevine_node::node::{Command, Incarnation, Node, ZoneConflicts};
-use grapevine_replication::{EditOrigin, EditSource, ShadowRule, Shadowed, Standing, ZoneNote, has_notes, zone_notes};
+use grapevine_replication::{
+    Annotation, EditOrigin, EditSource, ShadowRule, Shadowed, Standing, has_annotations, zone_annotations,
+};
 use serde::Deserialize;
 
 use super::reports::{ConflictsReport, Dropped, IncarnationReport, ShadowedReport, ZoneConflictsReport};
@@ -52,12 +54,15 @@ impl HistoryFeature {
         Ok(self.cluster.inspect(move |node| node.incarnation(&zone, &id)).await??)
     }
 
-    /// The zones whose PowerDNS settings or metadata were changed concurrently, each with its notes. The last one applies.
-    pub(super) fn contested_notes(&self) -> Vec<(Name, Vec<ZoneNote>)> {
+    /// The zones whose PowerDNS settings or metadata were changed concurrently, each with its annotations. The last one applies.
+    pub(super) fn contested_annotations(&self) -> Vec<(Name, Vec<Annotation>)> {
         let zones = self.cluster.zones.load();
-        let with_notes = zones.allowing(ZoneOperation::PowerDns).filter(|_| has_notes(&zones));
-        let notes = with_notes.map(|zone| (zone.origin(), zone_notes(&zones, zone.origin())));
-        notes.filter(|(_, notes)| notes.len() > 1).map(|(origin, notes)| (origin.clone(), notes)).collect()
+        let with_annotations = zones.allowing(ZoneOperation::PowerDns).filter(|_| has_annotations(&zones));
+        let annotations = with_annotations.map(|zone| (zone.origin(), zone_annotations(&zones, zone.origin())));
+        annotations
+            .filter(|(_, annotations)| annotations.len() > 1)
+            .map(|(origin, annotations)| (origin.clone(), annotations))
+            .collect()
     }
 
     /// The clients, lists and networks that belong to two rows or to none, and the local records that exclude each other.
@@ -78,9 +83,14 @@ impl HistoryFeature {
     }
 
     fn metadata_conflicts(&self, caller: &Caller) -> Vec<ConfigurationConflict> {
-        let conflict = |(origin, notes): (Name, Vec<ZoneNote>)| {
+        let conflict = |(origin, annotations): (Name, Vec<Annotation>)| {
             let may_read = !caller.is_public_reader() && caller.may_read(&self.cluster.zones.load(), &origin);
-            let lost = notes.into_iter().rev().skip(1).filter(|_| may_read).map(|note| format!(": {}", note.text));
+            let lost = annotations
+                .into_iter()
+                .rev()
+                .skip(1)
+                .filter(|_| may_read)
+                .map(|annotation| format!(": {}", annotation.text));
             let why = format!(
                 "its PowerDNS settings or metadata were changed concurrently, and one version does not apply{}; set them again",
                 String::from_iter(lost)
@@ -88,7 +98,7 @@ impl HistoryFeature {
             ConfigurationConflict::new("zone", origin, why)
         };
         let may_list = |it: &Name| caller.may_list(&self.cluster.zones.load(), it);
-        self.contested_notes().into_iter().filter(|(origin, _)| may_list(origin)).map(conflict).collect()
+        self.contested_annotations().into_iter().filter(|(origin, _)| may_list(origin)).map(conflict).collect()
     }
 }
 

@@ -72,7 +72,8 @@ impl Feature for HistoryFeature {
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {
         let replaced = self.deletions_with_edits().into_iter().filter(|(_, is_replaced)| *is_replaced);
-        for zone in replaced.map(|(row, _)| row.origin).chain(self.contested_notes().into_iter().map(|(zone, _)| zone))
+        for zone in
+            replaced.map(|(row, _)| row.origin).chain(self.contested_annotations().into_iter().map(|(zone, _)| zone))
         {
             let text = format!("zone {zone} lacks a concurrent change; `grapevine conflict list` shows it");
             notices.push(Problem::Conflicts { zone }.says(text).restricted());

@@ -1,4 +1,4 @@
-//! Renders history entries for clients. The rows or notes that a change has written to the metazone belong to its entry of a zone.
+//! Renders history entries for clients. The rows or annotations that a change has written to the metazone belong to its entry of a zone.
 
 use grapevine_configuration::blocking::changed_rules;
 use grapevine_configuration::cluster_state::ZoneKind;
@@ -8,7 +8,7 @@ use grapevine_configuration::tables::Tables;
 use grapevine_control::api::ApiError;
 use grapevine_control::cluster::LogEntry;
 use grapevine_dns::zone::{Record, ZoneDelta, metazone_name};
-use grapevine_replication::{MetazoneRows, HistoryEntry, is_note};
+use grapevine_replication::{HistoryEntry, MetazoneRows, is_annotation};
 
 use super::log::log_entry;
 use super::state::HistoryFeature;
@@ -55,7 +55,7 @@ impl HistoryFeature {
         let (Some(key), Some(delta)) = (entry.set_key().filter(|_| entry.is_configuration()), &entry.delta) else {
             return Ok(false);
         };
-        let records = || delta.removed.iter().chain(&delta.added).filter(|it| !is_note(it.owner.as_wire()));
+        let records = || delta.removed.iter().chain(&delta.added).filter(|it| !is_annotation(it.owner.as_wire()));
         if !records().all(is_policy_record) {
             return Ok(false);
         }

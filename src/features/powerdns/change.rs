@@ -9,7 +9,7 @@ use grapevine_control::api::{ApiError, Caller, read};
 use grapevine_dns::master::{EditLines, Verb, rdata_to_text};
 use grapevine_dns::zone::{Change, Name, RecordType, Zone};
 use grapevine_node::node::Part;
-use grapevine_replication::{EditTerms, ZoneNote};
+use grapevine_replication::{Annotation, EditTerms};
 use serde::Deserialize;
 
 use super::apex::keep_server;
@@ -49,22 +49,22 @@ pub(crate) async fn patch(
         request.rrsets.iter().map(|rrset| Ok(Change::RemoveRrset { owner: owner_of(rrset)?, rtype: type_of(rrset)? }));
     shared.permissions.permitted(&caller, zone.origin(), named.collect::<Result<_, ApiError>>()?)?;
     keep_server(&zone, &mut changes);
-    let parts = parts_of(zone.origin(), changes, serial, (before.notes(), after.notes()));
+    let parts = parts_of(zone.origin(), changes, serial, (before.annotations(), after.annotations()));
     Ok((StatusCode::NO_CONTENT, shared.commit(&caller, zone.origin(), parts, deadline, None).await?))
 }
 
-/// The parts for changes of records, and for the notes about the zone before and after the request.
+/// The parts for changes of records, and for the annotations about the zone before and after the request.
 pub(super) fn parts_of(
     zone: &Name,
     changes: Vec<Change>,
     serial: Option<u32>,
-    notes: (Vec<ZoneNote>, Vec<ZoneNote>),
+    annotations: (Vec<Annotation>, Vec<Annotation>),
 ) -> Vec<Part> {
     let terms = EditTerms::default();
     let records = (!changes.is_empty()).then(|| Part::Records { zone: zone.clone(), changes, serial, terms });
-    let [old, new]: [BTreeSet<ZoneNote>; 2] = [notes.0, notes.1].map(BTreeSet::from_iter);
+    let [old, new]: [BTreeSet<Annotation>; 2] = [annotations.0, annotations.1].map(BTreeSet::from_iter);
     let (remove, add) = (Vec::from_iter(&old - &new), Vec::from_iter(&new - &old));
-    records.into_iter().chain((old != new).then(|| Part::Notes { zone: zone.clone(), remove, add })).collect()
+    records.into_iter().chain((old != new).then(|| Part::Annotations { zone: zone.clone(), remove, add })).collect()
 }
 
 /// The changes in a request, and the comments after it.

@@ -3,14 +3,14 @@
 //! A comment stays when its RRset is edited by other means than this API. Once the RRset is gone, the comment is not shown,
 //! and is removed with the next change of comments in its zone.
 //!
-//! The same notes keep the spelling of TXT data, as JSON strings. Terraform and octoDNS compare it with what they sent.
+//! The same annotations keep the spelling of TXT data, as JSON strings. Terraform and octoDNS compare it with what they sent.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use grapevine_control::api::ApiError;
 use grapevine_dns::zone::{Name, Rdata, RecordType, ZoneSet};
 use grapevine_io::host::unix_time;
-use grapevine_replication::{ZoneNote, rrset_notes};
+use grapevine_replication::{Annotation, rrset_annotations};
 
 use super::content::{content_text, read_content};
 use super::forms::{PowerComment, PowerRecord, refusal};
@@ -32,7 +32,7 @@ pub(super) struct Comments(BTreeMap<(Name, RecordType), BTreeSet<String>>);
 impl Comments {
     pub(super) fn read(zones: &ZoneSet, origin: &Name) -> Comments {
         let mut comments = Comments::default();
-        for ZoneNote { rrset, text } in rrset_notes(zones, origin) {
+        for Annotation { rrset, text } in rrset_annotations(zones, origin) {
             if let Some(rrset) = rrset {
                 comments.0.entry(rrset).or_default().insert(text);
             }
@@ -132,20 +132,20 @@ impl Comments {
         self.0.retain(|(owner, rtype), _| stays(owner, *rtype));
     }
 
-    pub(super) fn notes(&self) -> Vec<ZoneNote> {
-        let note = |(rrset, texts): (&(Name, RecordType), &BTreeSet<String>)| -> Vec<ZoneNote> {
-            texts.iter().map(|text| ZoneNote { rrset: Some(rrset.clone()), text: text.clone() }).collect()
+    pub(super) fn annotations(&self) -> Vec<Annotation> {
+        let annotation = |(rrset, texts): (&(Name, RecordType), &BTreeSet<String>)| -> Vec<Annotation> {
+            texts.iter().map(|text| Annotation { rrset: Some(rrset.clone()), text: text.clone() }).collect()
         };
-        self.0.iter().flat_map(note).collect()
+        self.0.iter().flat_map(annotation).collect()
     }
 }
 
-fn is_spelling(note: &str) -> bool {
-    note.starts_with('"')
+fn is_spelling(annotation: &str) -> bool {
+    annotation.starts_with('"')
 }
 
-fn spelling(rtype: RecordType, note: &str) -> Option<(Rdata, String)> {
-    let content: String = serde_json::from_str(note).ok()?;
+fn spelling(rtype: RecordType, annotation: &str) -> Option<(Rdata, String)> {
+    let content: String = serde_json::from_str(annotation).ok()?;
     Some((read_content(rtype, &content).ok()?, content))
 }
 

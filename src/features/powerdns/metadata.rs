@@ -9,7 +9,7 @@ use axum::http::{HeaderMap, StatusCode};
 use grapevine_configuration::cluster_state::{RULE_KINDS, UPDATE_KEYS, UPDATE_NETWORKS, granted_rules};
 use grapevine_control::api::{ApiError, Caller, Needs, read};
 use grapevine_dns::zone::Name;
-use grapevine_replication::zone_notes;
+use grapevine_replication::zone_annotations;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -103,7 +103,7 @@ impl PowerDnsFeature {
         caller: &Caller,
     ) -> Result<(HeaderMap, Json<Value>), ApiError> {
         let deadline = Deadline::start();
-        // Terraform sets several kinds of one zone at once, and they share a note.
+        // Terraform sets several kinds of one zone at once, and they share an annotation.
         let lock = self.metadata_lock.lock().await;
         let zone = self.power_zone(id)?.origin().clone();
         let new = values.ok_or_else(|| refusal("metadata is not specified or not an array".to_owned()))?;
@@ -116,7 +116,7 @@ impl PowerDnsFeature {
             Some(kind) => {
                 let rules = self.plan_rules(kind, &zone, &values, &mut kept, caller)?;
                 // The earlier values include manual rules, which must outlive the zone.
-                let granted = granted_rules(&zone, &zone_notes(&zones, &zone));
+                let granted = granted_rules(&zone, &zone_annotations(&zones, &zone));
                 let is_own = |value: &&String| {
                     new.contains(value) || kind.rule(&zone, value).is_some_and(|it| granted.contains(&it.to_string()))
                 };
@@ -127,7 +127,7 @@ impl PowerDnsFeature {
             None if kind.starts_with("X-") => kept.set_metadata(kind, &values).map(|()| RuleChanges::default())?,
             None => return Err(refusal(format!("Unsupported metadata kind '{kind}': {}", remedy(kind)))),
         };
-        let parts = parts_of(&zone, Vec::new(), None, (zone_notes(&zones, &zone), vec![kept.note()]));
+        let parts = parts_of(&zone, Vec::new(), None, (zone_annotations(&zones, &zone), vec![kept.annotation()]));
         let mut headers = self.commit_with_rules(caller, &zone, parts, rules, deadline, Some(lock)).await?;
         if let Some(warning) = awaited(kind, &kept) {
             for (name, value) in &outcome_headers(&zone, &[], &[warning]) {

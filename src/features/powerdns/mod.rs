@@ -2,7 +2,7 @@
 //! NetBox. Names, fields and errors are those of PowerDNS Authoritative Server 4.9.
 //!
 //! A request becomes the same edit as one of the command line, on any node. PowerDNS's data besides records, such as
-//! comments, is in zone notes ([`grapevine_replication::ZoneNote`]).
+//! comments, is in zone annotations ([`grapevine_replication::Annotation`]).
 
 mod apex;
 mod change;

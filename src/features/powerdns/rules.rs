@@ -13,7 +13,7 @@ use grapevine_control::api::{ApiError, Caller, Needs};
 use grapevine_dns::net::network;
 use grapevine_dns::zone::Name;
 use grapevine_node::node::Part;
-use grapevine_replication::{has_notes, zone_notes};
+use grapevine_replication::{has_annotations, zone_annotations};
 use tokio::sync::MutexGuard;
 
 use super::deadline::Deadline;
@@ -59,7 +59,7 @@ fn client_of(kind: RuleKind, rule: &AccessRule) -> Option<String> {
 }
 
 impl PowerDnsFeature {
-    /// Checks the new values of a kind, and notes their spelling.
+    /// Checks the new values of a kind, and records their spelling.
     pub(super) fn plan_rules(
         &self,
         kind: RuleKind,
@@ -90,7 +90,7 @@ impl PowerDnsFeature {
         Ok(RuleChanges { added, removed: removed.into_iter().map(|(_, rule)| rule).collect() })
     }
 
-    /// Checks and notes the networks from which keys may update a zone. They replace those in the rules of all its keys.
+    /// Checks and records the networks from which keys may update a zone. They replace those in the rules of all its keys.
     pub(super) fn plan_update_networks(
         &self,
         zone: &Name,
@@ -118,7 +118,7 @@ impl PowerDnsFeature {
 
     /// The removal of the rules that this API has added for a zone. As in PowerDNS, a later zone with its name must not inherit them.
     pub(super) fn rule_removal(&self, zone: &Name) -> Option<Part> {
-        let granted = granted_rules(zone, &zone_notes(&self.cluster.zones.load(), zone));
+        let granted = granted_rules(zone, &zone_annotations(&self.cluster.zones.load(), zone));
         let mut removed = self.cluster.decisions().rules();
         removed.retain(|rule| granted.contains(rule));
         (!removed.is_empty())
@@ -169,7 +169,7 @@ pub(super) fn orphaned_rules(zones: &ClusterSnapshot) -> BTreeSet<String> {
                 "the deleted zone {zone} still has access rules from the PowerDNS API, which were set concurrently; \
                  see `grapevine access list`, and remove them"
             );
-            return granted_rules(&zone, &zone_notes(zones, &zone)).contains(rule).then_some(text);
+            return granted_rules(&zone, &zone_annotations(zones, &zone)).contains(rule).then_some(text);
         }
         zones.state().decisions().is_orphaned(rule).then(|| {
             format!(
@@ -178,6 +178,6 @@ pub(super) fn orphaned_rules(zones: &ClusterSnapshot) -> BTreeSet<String> {
             )
         })
     };
-    let rules = if has_notes(zones) { zones.state().decisions().rules() } else { Vec::new() };
+    let rules = if has_annotations(zones) { zones.state().decisions().rules() } else { Vec::new() };
     rules.iter().filter_map(notice).collect()
 }

@@ -7,7 +7,7 @@ use grapevine_configuration::cluster_state::RULE_KINDS;
 use grapevine_configuration::secondary::SecondaryZone;
 use grapevine_control::api::ApiError;
 use grapevine_dns::zone::{Name, ZoneSet};
-use grapevine_replication::{ZoneNote, zone_notes};
+use grapevine_replication::{Annotation, zone_annotations};
 use serde::{Deserialize, Serialize};
 
 use super::comments::MAX_ACCOUNT;
@@ -67,9 +67,9 @@ impl KeptSettings {
     /// Concurrent changes leave several versions, of which the last applies. The rules of the others exist too, so their
     /// values stay: without them, they would count as manual rules.
     pub(super) fn read(zones: &ZoneSet, origin: &Name) -> KeptSettings {
-        let versions = zone_notes(zones, origin);
+        let versions = zone_annotations(zones, origin);
         let mut versions =
-            versions.iter().rev().filter_map(|note| serde_json::from_str::<KeptSettings>(&note.text).ok());
+            versions.iter().rev().filter_map(|annotation| serde_json::from_str::<KeptSettings>(&annotation.text).ok());
         let mut kept = versions.next().unwrap_or_default();
         for other in versions {
             for (kind, values) in
@@ -91,14 +91,14 @@ impl KeptSettings {
         self.metadata.insert(kind.to_owned(), values.to_vec());
         self.metadata.retain(|_, values| !values.is_empty());
         self.deleted_generations.retain(|kind, _| self.metadata.contains_key(kind));
-        if self.note().text.len() > MAX_METADATA {
+        if self.annotation().text.len() > MAX_METADATA {
             return Err(refusal(format!("the metadata of the zone would have more than {MAX_METADATA} bytes")));
         }
         Ok(())
     }
 
-    pub(super) fn note(&self) -> ZoneNote {
-        ZoneNote { rrset: None, text: serde_json::to_string(self).expect("strings are JSON") }
+    pub(super) fn annotation(&self) -> Annotation {
+        Annotation { rrset: None, text: serde_json::to_string(self).expect("strings are JSON") }
     }
 }
 
@@ -177,7 +177,7 @@ pub(super) fn example() -> String {
         api_rectify: Some(false),
         ..KeptSettings::default()
     };
-    settings.note().text
+    settings.annotation().text
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use grapevine_control::api::{ApiError, Caller, read};
 use grapevine_dns::master::{Diagnostic, ZoneFile};
 use grapevine_dns::zone::{Name, RecordType, Zone, metazone_name};
 use grapevine_node::node::Part;
-use grapevine_replication::{NO_SERVER, zone_notes};
+use grapevine_replication::{NO_SERVER, zone_annotations};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -72,11 +72,11 @@ pub(crate) async fn create(
         return Err(ApiError::new(StatusCode::CONFLICT, format!("Domain '{origin}' already exists")));
     }
     let content = parse(&origin, &text_of(&origin, &request)?, request.zone.as_ref().is_some_and(|it| !it.is_empty()))?;
-    let mut notes = comments_of(&request.rrsets, Comments::default())?.notes();
-    notes.extend((kept != KeptSettings::default()).then(|| kept.note()));
+    let mut annotations = comments_of(&request.rrsets, Comments::default())?.annotations();
+    annotations.extend((kept != KeptSettings::default()).then(|| kept.annotation()));
 
-    let parts =
-        [vec![Part::Create(Box::new(content))], parts_of(&origin, Vec::new(), None, (Vec::new(), notes))].concat();
+    let parts = [vec![Part::Create(Box::new(content))], parts_of(&origin, Vec::new(), None, (Vec::new(), annotations))]
+        .concat();
     let mut headers = shared.commit(&caller, &origin, parts, deadline, None).await?;
     // The creation can have removed rules of an earlier zone with this name.
     if let Some(rules) = plan_rules(&mut kept)? {
@@ -190,8 +190,11 @@ pub(crate) async fn configure(
     let sent_keys = request.settings.master_tsig_key_ids.as_ref();
     let keys = sent_keys.filter(|keys| **keys != clients(TRANSFER_KEYS, &zones, origin, &caller));
     let rules = keys.map(|keys| shared.plan_rules(TRANSFER_KEYS, origin, keys, &mut kept, &caller)).transpose()?;
-    let mut notes =
-        if kept == old { (Vec::new(), Vec::new()) } else { (zone_notes(&zones, origin), vec![kept.note()]) };
+    let mut annotations = if kept == old {
+        (Vec::new(), Vec::new())
+    } else {
+        (zone_annotations(&zones, origin), vec![kept.annotation()])
+    };
     let (mut changes, mut serial) = (Vec::new(), None);
     if let Some(rrsets) = &request.rrsets {
         if !has(origin, rrsets, RecordType::SOA) {
@@ -202,10 +205,10 @@ pub(crate) async fn configure(
         let before = Comments::read(&zones, origin);
         let mut after = comments_of(rrsets, before.clone())?;
         after.retain(|owner, rtype| new.rrset(owner, rtype).is_some());
-        notes.0.extend(before.notes());
-        notes.1.extend(after.notes());
+        annotations.0.extend(before.annotations());
+        annotations.1.extend(after.annotations());
     }
-    let (parts, rules) = (parts_of(origin, changes, serial, notes), rules.unwrap_or_default());
+    let (parts, rules) = (parts_of(origin, changes, serial, annotations), rules.unwrap_or_default());
     let headers = shared.commit_with_rules(&caller, origin, parts, rules, deadline, Some(lock)).await?;
     Ok((StatusCode::NO_CONTENT, headers))
 }

@@ -15,7 +15,7 @@ use grapevine_dns::zone::{Name, Zone};
 use grapevine_io::audit::AuditJournal;
 use grapevine_io::metrics::Metrics;
 use grapevine_node::node::{Command, Part, Transaction};
-use grapevine_replication::{EditOrigin, EditSource, NoteKind, WholeSource};
+use grapevine_replication::{EditOrigin, EditSource, SharedFactKind, WholeSource};
 
 use super::catalogs::remove_deleted;
 use super::incoming_zone::{Received, SkippedRecords};
@@ -135,8 +135,8 @@ impl Refresher {
             tracing::warn!(catalog = %catalog.origin(), taken, "another catalog lists the zone already, and keeps it");
         }
         if !(update.taken.is_empty() && update.outdated.is_empty()) {
-            let notes = Command::notes(NoteKind::Member, update.outdated, update.taken);
-            if let Err(error) = self.cluster.execute(notes).await {
+            let facts = Command::facts(SharedFactKind::Member, update.outdated, update.taken);
+            if let Err(error) = self.cluster.execute(facts).await {
                 tracing::warn!(catalog = %catalog.origin(), %error, "the owner of zones in several catalogs was not noted");
             }
         }

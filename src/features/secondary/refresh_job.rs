@@ -5,7 +5,7 @@
 //! same version do no harm.
 //!
 //! If no primary answers within the SOA's EXPIRE time, all nodes answer with an error. The refreshing node records the
-//! start of the outage in the metazone, so that the timer continues when another node takes over. While that note
+//! start of the outage in the metazone, so that the timer continues when another node takes over. While that fact
 //! exists, the other nodes try too, because only its own route may have failed.
 //!
 //! A member zone that no consumed catalog zone (RFC 9432) lists any more is deleted.
@@ -30,7 +30,7 @@ use grapevine_io::host::unix_time;
 use grapevine_io::metrics::Metrics;
 use grapevine_io::serve::Notification;
 use grapevine_node::node::Command;
-use grapevine_replication::{EditSource, NoteKind};
+use grapevine_replication::{EditSource, SharedFactKind};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout};
@@ -152,21 +152,21 @@ impl RefreshJob {
         match silence {
             Some(silence) if noted.is_empty() => {
                 let since = unix_time().saturating_sub(silence).as_secs();
-                self.configure(NoteKind::Silent, Vec::new(), vec![format!("{zone} {since}")]);
+                self.configure(SharedFactKind::Silent, Vec::new(), vec![format!("{zone} {since}")]);
             }
-            None if !noted.is_empty() => self.configure(NoteKind::Silent, noted, Vec::new()),
+            None if !noted.is_empty() => self.configure(SharedFactKind::Silent, noted, Vec::new()),
             _ => {}
         }
         let was_expired = decisions.expired().contains(zone);
         if is_expired && !was_expired {
             tracing::error!(%zone, "no primary of a secondary zone has answered until it expired; queries get SERVFAIL");
-            self.configure(NoteKind::Expired, Vec::new(), vec![zone.to_string()]);
+            self.configure(SharedFactKind::Expired, Vec::new(), vec![zone.to_string()]);
         } else if !is_expired && was_expired {
-            self.configure(NoteKind::Expired, vec![zone.to_string()], Vec::new());
+            self.configure(SharedFactKind::Expired, vec![zone.to_string()], Vec::new());
         }
     }
 
-    /// The same after a failure, on one node. Those of other nodes would keep renewing the note, and with it the attempts of all.
+    /// The same after a failure, on one node. Those of other nodes would keep renewing the fact, and with it the attempts of all.
     async fn note_failure(&self, zone: &Name, silence: Duration, is_expired: bool) {
         let status = self.refresher.cluster.status_handle.members().await;
         if choose_member(zone, status.names_alive()) == Some(&status.name) {
@@ -174,9 +174,9 @@ impl RefreshJob {
         }
     }
 
-    fn configure(&self, kind: NoteKind, remove: Vec<String>, add: Vec<String>) {
+    fn configure(&self, kind: SharedFactKind, remove: Vec<String>, add: Vec<String>) {
         // If the node is busy, the next look at the primary repeats it.
-        let _ = self.refresher.cluster.commands.try_send((Command::notes(kind, remove, add), oneshot::channel().0));
+        let _ = self.refresher.cluster.commands.try_send((Command::facts(kind, remove, add), oneshot::channel().0));
     }
 }
 
@@ -290,7 +290,7 @@ impl Job for RefreshJob {
                 }
                 self.note_silence(origin, None, false);
                 self.note_members(refreshed);
-                // The note of the expiry may not be published yet. The next refresh removes it then.
+                // The fact about the expiry may not be published yet. The next refresh removes it then.
                 Ok(soa.filter(|_| !was_late).map_or(LEAST_REFRESH, |soa| bounded(soa.refresh)))
             }
             // A primary zone does not expire.

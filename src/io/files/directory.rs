@@ -9,7 +9,7 @@ use std::{fs, io};
 
 use grapevine_dns::zone::{Name, ViewName, ZoneSet};
 use grapevine_node::working_copy::{Arrival, DirectoryKind, HoldReason, WorkingCopy, replicated_zones};
-use grapevine_replication::FileNote;
+use grapevine_replication::FileBaseline;
 use hashbrown::HashMap;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -52,8 +52,8 @@ pub struct DirectoryOptions {
     pub declared: DeclaredPaths,
     /// The directory of the cache.
     pub cache: PathBuf,
-    /// The store's notes about the files.
-    pub notes: Arc<[FileNote]>,
+    /// The store's baselines of the files.
+    pub baselines: Arc<[FileBaseline]>,
     /// The zones in the store at the start of the node.
     pub stored: Arc<ZoneSet>,
     /// Whether the node has never had zones. Then the directory is created if it is missing.
@@ -140,7 +140,7 @@ impl ZoneFiles {
             linked_views: Vec::new(),
             may_share: false,
             context: Arc::new(DirectoryContext { named, directory, kind, includable, cache, metrics, started }),
-            copy: WorkingCopy::new(&options.node, kind, &options.notes, &stored),
+            copy: WorkingCopy::new(&options.node, kind, &options.baselines, &stored),
             entries: FileIndex::new(declared),
             held: HeldFiles::default(),
             warnings: Warnings::default(),

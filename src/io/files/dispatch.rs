@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use grapevine_dns::zone::Name;
 use grapevine_node::working_copy::{DirectoryKind, FileEvent, HoldReason, WorkingCopy};
-use grapevine_replication::FileNote;
+use grapevine_replication::FileBaseline;
 use tokio::time::Instant;
 
 use super::batch::{MAX_BATCH, MIN_BATCH};
@@ -205,7 +205,7 @@ impl ZoneFiles {
             self.directory_trouble(&error);
         }
         if outcome.is_gone {
-            requests.forget(FileNote { zone: origin.clone(), note: None });
+            requests.forget(FileBaseline { zone: origin.clone(), baseline: None });
             // A save that is under way keeps its time.
             let reading = outcome.reload_at.is_none().then_some(&mut self.due);
             for schedule in [&mut self.retries, &mut self.outdated].into_iter().chain(reading) {

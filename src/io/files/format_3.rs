@@ -6,8 +6,8 @@ use std::{fs, io};
 
 use grapevine_dns::master::Marker;
 use grapevine_dns::zone::Name;
-use grapevine_node::working_copy::accepted_note;
-use grapevine_replication::FileNote;
+use grapevine_node::working_copy::accepted_baseline;
+use grapevine_replication::FileBaseline;
 
 use super::cache::{self, Cache};
 use crate::private_file;
@@ -26,13 +26,13 @@ impl OldTexts {
         (old.is_dir() && !cache.exists()).then(|| OldTexts { old, new: cache.to_owned() })
     }
 
-    /// A note for each file that the node knew.
-    pub fn notes(&self) -> io::Result<Vec<FileNote>> {
+    /// A baseline for each file that the node knew.
+    pub fn baselines(&self) -> io::Result<Vec<FileBaseline>> {
         let cache = Cache::open(self.old.clone())?;
-        Ok(cache.origins().iter().map(|origin| note(&cache, origin)).collect())
+        Ok(cache.origins().iter().map(|origin| baseline(&cache, origin)).collect())
     }
 
-    /// Moves the texts to the cache. To be called when the notes are stored.
+    /// Moves the texts to the cache. To be called when the baselines are stored.
     pub fn take_over(self) -> io::Result<()> {
         for directory in fs::read_dir(&self.old)? {
             let directory = directory?.path();
@@ -51,18 +51,18 @@ impl OldTexts {
     }
 }
 
-/// The note about the text that was accepted or written last.
-fn note(cache: &Cache, origin: &Name) -> FileNote {
+/// The baseline of the text that was accepted or written last.
+fn baseline(cache: &Cache, origin: &Name) -> FileBaseline {
     let (agreed, text) = (cache.agreed(origin), cache.text(origin));
     let last = text.filter(|text| agreed.as_ref().is_none_or(|agreed| agreed.hash != text.hash()));
     match (last, agreed) {
         (Some(last), _) => {
             let text = last.text().unwrap_or_default();
             let marker = text.split(|&byte| byte == b'\n').find_map(|line| Marker::parse(line.trim_ascii_end()));
-            accepted_note(origin, last.hash(), marker)
+            accepted_baseline(origin, last.hash(), marker)
         }
-        (None, Some(agreed)) => accepted_note(origin, agreed.hash, agreed.marker()),
+        (None, Some(agreed)) => accepted_baseline(origin, agreed.hash, agreed.marker()),
         // The file consists of several texts and did not agree with its zone.
-        (None, None) => accepted_note(origin, [0; 32], None),
+        (None, None) => accepted_baseline(origin, [0; 32], None),
     }
 }

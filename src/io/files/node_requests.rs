@@ -4,7 +4,7 @@ use grapevine_dns::master::Marker;
 use grapevine_dns::zone::Name;
 use grapevine_node::node::Command;
 use grapevine_node::working_copy::FileEvent;
-use grapevine_replication::{FileNote, VersionName};
+use grapevine_replication::{FileBaseline, VersionName};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
@@ -46,12 +46,12 @@ impl Requests {
     }
 
     /// Asks the node to delete what is stored about a file.
-    pub(super) fn forget(&mut self, note: FileNote) {
+    pub(super) fn forget(&mut self, baseline: FileBaseline) {
         let commands = self.commands.clone();
         self.under_way.spawn(async move {
             let (reply, answer) = oneshot::channel();
-            commands.send((Command::Note(note), reply)).await.ok()?;
-            // If the note stays, it is harmless: its zone is gone.
+            commands.send((Command::Baseline(baseline), reply)).await.ok()?;
+            // If the baseline stays, it is harmless: its zone is gone.
             let _ = answer.await;
             None
         });

@@ -18,7 +18,7 @@ use redb::backends::{FileBackend, InMemoryBackend};
 use redb::{Builder, Database, ReadTransaction, ReadableDatabase, ReadableTable, WriteTransaction};
 use serde::{Deserialize, Serialize};
 
-use super::rows::{FILE_NOTES, META, META_FACTS, META_HOME, RowKey, TABLES, transact};
+use super::rows::{FILE_BASELINES, META, META_FACTS, META_HOME, RowKey, TABLES, transact};
 use super::{StoreError, database, home, load, migrate};
 use crate::private_file;
 
@@ -264,7 +264,7 @@ fn renew(transaction: &WriteTransaction) -> Result<(), redb::Error> {
     meta.insert(META_FACTS, RowKey::Facts.with_checksum(&codec::encode(&facts)).as_slice())?;
     meta.remove(META_HOME)?;
     // The zone files are elsewhere now, or gone.
-    transaction.delete_table(FILE_NOTES)?;
+    transaction.delete_table(FILE_BASELINES)?;
     Ok(())
 }
 

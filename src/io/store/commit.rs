@@ -1,11 +1,11 @@
 //! Executes the replica's writes in one redb transaction.
 
 use grapevine_dns::codec;
-use grapevine_replication::{FileNote, Write};
+use grapevine_replication::{FileBaseline, Write};
 use redb::{Table, WriteTransaction};
 
 use super::history::{HistoryTables, OldestEntry, Retention};
-use super::rows::{CHUNKS, CheckpointHead, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, RowKey};
+use super::rows::{CHUNKS, CheckpointHead, FILE_BASELINES, HEADS, JOURNAL, META, META_FACTS, RowKey};
 
 /// A table whose rows are encoded values.
 pub(super) type Rows<'t, K> = Table<'t, K, &'static [u8]>;
@@ -20,7 +20,7 @@ pub(super) fn apply(
     let (mut meta, mut journal) = (transaction.open_table(META)?, transaction.open_table(JOURNAL)?);
     let (mut heads, mut chunks) = (transaction.open_table(HEADS)?, transaction.open_table(CHUNKS)?);
     let mut history = HistoryTables::open(transaction, retention, oldest)?;
-    let mut file_notes = transaction.open_table(FILE_NOTES)?;
+    let mut file_baselines = transaction.open_table(FILE_BASELINES)?;
     for write in groups.iter().copied().flatten() {
         match write {
             // If an entry with this number exists, it is either the same entry, written again after a failure, or an edit
@@ -54,11 +54,13 @@ pub(super) fn apply(
             Write::Facts(facts) => {
                 meta.insert(META_FACTS, RowKey::Facts.with_checksum(&codec::encode(facts)).as_slice())?;
             }
-            Write::FileNote(FileNote { zone, note }) => {
+            Write::FileBaseline(FileBaseline { zone, baseline }) => {
                 let key = zone.as_wire();
-                match note {
-                    Some(note) => file_notes.insert(key, RowKey::FileNote(key).with_checksum(note).as_slice())?,
-                    None => file_notes.remove(key)?,
+                match baseline {
+                    Some(baseline) => {
+                        file_baselines.insert(key, RowKey::FileBaseline(key).with_checksum(baseline).as_slice())?
+                    }
+                    None => file_baselines.remove(key)?,
                 };
             }
         }

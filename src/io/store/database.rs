@@ -159,16 +159,16 @@ impl Store {
         room::limit(Retention { keep_ms, ..self.retention }, self.data_dir())
     }
 
-    /// The note about local files of blocklists, which backups carry along. `None` in the store of an earlier release.
+    /// The list of the local files of blocklists, which backups carry along. `None` in the store of an earlier release.
     pub fn list_files(&self) -> Option<Vec<u8>> {
         let meta = self.database.as_ref()?.begin_read().ok()?.open_table(META).ok()?;
         Some(meta.get(META_LIST_FILES).ok()??.value().to_vec())
     }
 
-    /// Replaces that note.
-    pub fn set_list_files(&mut self, note: &[u8]) -> Result<(), StoreError> {
+    /// Replaces that list.
+    pub fn set_list_files(&mut self, list: &[u8]) -> Result<(), StoreError> {
         let database = self.take_database()?;
-        transact(&database, |transaction| Ok(transaction.open_table(META)?.insert(META_LIST_FILES, note).map(drop)?))
+        transact(&database, |transaction| Ok(transaction.open_table(META)?.insert(META_LIST_FILES, list).map(drop)?))
             .map_err(|error| StoreError::Write { path: self.path.clone(), source: Box::new(error) })?;
         self.database = Some(database);
         Ok(())

@@ -5,12 +5,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use grapevine_dns::zone::Name;
-use grapevine_replication::{Batch, Facts, FileNote, IncarnationId, SavedZone, StoredState};
+use grapevine_replication::{Batch, Facts, FileBaseline, IncarnationId, SavedZone, StoredState};
 use redb::{Database, ReadTransaction, ReadableDatabase, ReadableTable};
 
 use super::StoreError;
 use super::rows::{
-    CHUNKS, CheckpointHead, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, META_VALIDATES, RowError, RowKey, existing,
+    CHUNKS, CheckpointHead, FILE_BASELINES, HEADS, JOURNAL, META, META_FACTS, META_VALIDATES, RowError, RowKey,
+    existing,
 };
 
 /// The whole content of the database, or a description of the damage.
@@ -39,7 +40,7 @@ fn read(database: &Database) -> Result<StoredState, Damage> {
     read_checkpoints(&transaction, &mut zones)?;
     read_journal(&transaction, &mut zones)?;
     let histories = super::history::heads(&transaction)?;
-    let (facts, file_notes) = (read_facts(&transaction)?, read_file_notes(&transaction)?);
+    let (facts, file_baselines) = (read_facts(&transaction)?, read_file_baselines(&transaction)?);
     let last_edits = super::history::last_edits(&transaction, &histories)?;
     let predates_validation = facts.initialised && transaction.open_table(META)?.get(META_VALIDATES)?.is_none();
     Ok(StoredState {
@@ -48,7 +49,7 @@ fn read(database: &Database) -> Result<StoredState, Damage> {
         zones: zones.into_values().collect(),
         histories,
         last_edits,
-        file_notes,
+        file_baselines,
         ..StoredState::default()
     })
 }
@@ -61,22 +62,22 @@ fn read_facts(transaction: &ReadTransaction) -> Result<Facts, Damage> {
     }
 }
 
-/// The notes about zone files. A damaged one is empty, so that its file is still known to be one of this node's.
-fn read_file_notes(transaction: &ReadTransaction) -> Result<Vec<FileNote>, Damage> {
-    let Some(table) = existing(transaction, FILE_NOTES)? else { return Ok(Vec::new()) };
-    let mut notes = Vec::new();
+/// The baselines of zone files. A damaged one is empty, so that its file is still known to be one of this node's.
+fn read_file_baselines(transaction: &ReadTransaction) -> Result<Vec<FileBaseline>, Damage> {
+    let Some(table) = existing(transaction, FILE_BASELINES)? else { return Ok(Vec::new()) };
+    let mut baselines = Vec::new();
     for entry in table.iter()? {
         let (key, row) = entry?;
-        match (Name::from_wire(key.value()), RowKey::FileNote(key.value()).checked(row.value())) {
-            (Ok(zone), Ok(note)) => notes.push(FileNote { zone, note: Some(note.into()) }),
+        match (Name::from_wire(key.value()), RowKey::FileBaseline(key.value()).checked(row.value())) {
+            (Ok(zone), Ok(baseline)) => baselines.push(FileBaseline { zone, baseline: Some(baseline.into()) }),
             (Ok(zone), Err(error)) => {
                 tracing::error!(%zone, %error, "a note about a zone file is damaged");
-                notes.push(FileNote { zone, note: Some(Arc::default()) });
+                baselines.push(FileBaseline { zone, baseline: Some(Arc::default()) });
             }
             (Err(error), _) => tracing::error!(%error, "a note about a zone file is lost"),
         }
     }
-    Ok(notes)
+    Ok(baselines)
 }
 
 type Zones = BTreeMap<IncarnationId, SavedZone>;

@@ -93,7 +93,7 @@ pub(super) const TABLES: [&dyn RawTable; 10] = [
     &HISTORY,
     &HISTORY_OF,
     &HISTORY_HEADS,
-    &FILE_NOTES,
+    &FILE_BASELINES,
     &HISTORY_OF_SETS,
     &HISTORY_NAME_SETS,
 ];
@@ -136,8 +136,8 @@ pub(super) const HISTORY_NAME_SETS: TableDefinition<'static, (u64, u64), &'stati
 pub(super) const HISTORY_HEADS: TableDefinition<'static, &'static [u8], &'static [u8]> =
     TableDefinition::new("history heads");
 
-/// [`grapevine_replication::FileNote`]s by the zone's name in wire form.
-pub(super) const FILE_NOTES: TableDefinition<'static, &'static [u8], &'static [u8]> =
+/// [`grapevine_replication::FileBaseline`]s by the zone's name in wire form.
+pub(super) const FILE_BASELINES: TableDefinition<'static, &'static [u8], &'static [u8]> =
     TableDefinition::new("notes about zone files");
 
 /// A checkpoint without its chunks.
@@ -163,7 +163,7 @@ pub(super) enum RowKey<'a> {
     HistoryTotals,
     History(u64),
     HistoryHead(&'a [u8]),
-    FileNote(&'a [u8]),
+    FileBaseline(&'a [u8]),
 }
 
 impl RowKey<'_> {
@@ -211,7 +211,7 @@ impl RowKey<'_> {
             RowKey::HistoryTotals => "the row of the history's totals".to_owned(),
             RowKey::History(number) => format!("entry {number} of the history"),
             RowKey::HistoryHead(_) => "a row that tells how far a history reaches".to_owned(),
-            RowKey::FileNote(_) => "a note about a zone file".to_owned(),
+            RowKey::FileBaseline(_) => "a note about a zone file".to_owned(),
         }
     }
 
@@ -224,9 +224,9 @@ impl RowKey<'_> {
             RowKey::HistoryTotals => (4, IncarnationId([0; 16]), 0),
             RowKey::History(number) => (5, IncarnationId([0; 16]), number),
             RowKey::HistoryHead(_) => (6, IncarnationId([0; 16]), 0),
-            RowKey::FileNote(_) => (7, IncarnationId([0; 16]), 0),
+            RowKey::FileBaseline(_) => (7, IncarnationId([0; 16]), 0),
         };
-        let name = if let RowKey::HistoryHead(name) | RowKey::FileNote(name) = self { name } else { &[] };
+        let name = if let RowKey::HistoryHead(name) | RowKey::FileBaseline(name) = self { name } else { &[] };
         let mut hasher = blake3::Hasher::new();
         hasher.update(&[table]).update(&incarnation.0).update(&index.to_be_bytes()).update(name).update(payload);
         *hasher.finalize().as_bytes().first_chunk().expect("32 bytes have 8")

@@ -11,7 +11,7 @@
 //! nodes whose content loses repeat their edits.
 
 use grapevine_dns::zone::{Change, Name};
-use grapevine_replication::{ActorId, Author, Batch, MetazoneDraft, EditSource, IncarnationId, Staged, VersionVector};
+use grapevine_replication::{ActorId, Author, Batch, EditSource, IncarnationId, MetazoneDraft, Staged, VersionVector};
 
 use super::state::NodeState;
 use super::{Command, Edit, Node, Severity};

@@ -18,7 +18,7 @@ use std::time::Duration;
 use grapevine_dns::zone::{Change, Name, Zone, ZoneSet};
 use grapevine_membership::swim::Membership;
 use grapevine_replication::{
-    Batch, Metazone, EditOrigin, NoteKind, change_metazone_notes, check_content, check_receivable, copy_note,
+    Batch, EditOrigin, Metazone, SharedFactKind, change_shared_facts, check_content, check_receivable, copy_fact,
 };
 
 use super::outbox::Timer;
@@ -193,22 +193,22 @@ impl NodeState {
         self.publish();
     }
 
-    /// The notes by which imported zones yield to a cluster that this node does not know yet.
-    pub(super) fn import_notes(&self, zones: &[Zone]) -> Vec<Change> {
+    /// The facts by which imported zones yield to a cluster that this node does not know yet.
+    pub(super) fn import_facts(&self, zones: &[Zone]) -> Vec<Change> {
         let Bootstrap { joins, is_founder, .. } = self.bootstrap;
         // Among nodes that discover each other, the founder need not be the one with the files.
         let is_young = self.replica.metazone().members().next().is_none() && self.config.settings.discover
-            || !self.replica.notes(NoteKind::Tentative).is_empty();
-        let note = format!("{} {}", self.config.name, self.out.now().wall_ms);
-        let tentative = change_metazone_notes(NoteKind::Tentative, &[], &[note]);
-        tentative.into_iter().filter(|_| joins && (is_founder || is_young)).chain(self.copy_notes(zones)).collect()
+            || !self.replica.facts(SharedFactKind::Tentative).is_empty();
+        let fact = format!("{} {}", self.config.name, self.out.now().wall_ms);
+        let tentative = change_shared_facts(SharedFactKind::Tentative, &[], &[fact]);
+        tentative.into_iter().filter(|_| joins && (is_founder || is_young)).chain(self.copy_facts(zones)).collect()
     }
 
-    /// The notes that these zones are copies, if this node has started its cluster from files with markers.
-    pub(super) fn copy_notes<'z>(&self, zones: impl IntoIterator<Item = &'z Zone>) -> Vec<Change> {
+    /// The facts that these zones are copies, if this node has started its cluster from files with markers.
+    pub(super) fn copy_facts<'z>(&self, zones: impl IntoIterator<Item = &'z Zone>) -> Vec<Change> {
         let is_rebuilt = self.bootstrap.is_founder && self.bootstrap.has_markers;
         let is_copy = |zone: &&Zone| is_rebuilt && self.replica.metazone().stub(zone.origin()).is_none();
-        zones.into_iter().filter(is_copy).map(copy_note).collect()
+        zones.into_iter().filter(is_copy).map(copy_fact).collect()
     }
 
     /// The command after which no zone is tentative, if these batches of this node are a user's edit.
@@ -216,8 +216,8 @@ impl NodeState {
         let is_import =
             |it: &Batch| it.source.origin == EditOrigin::File && it.incarnation == self.replica.metazone_id();
         batches.iter().find(|batch| batch.source.origin != EditOrigin::System && !is_import(batch))?;
-        let remove = Some(self.replica.notes(NoteKind::Tentative)).filter(|notes| !notes.is_empty())?;
-        Some(Command::notes(NoteKind::Tentative, remove, Vec::new()))
+        let remove = Some(self.replica.facts(SharedFactKind::Tentative)).filter(|facts| !facts.is_empty())?;
+        Some(Command::facts(SharedFactKind::Tentative, remove, Vec::new()))
     }
 
     fn may_import(&mut self, content: &Zone) -> bool {

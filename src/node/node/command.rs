@@ -6,8 +6,8 @@ use grapevine_configuration::blocking::{ChangeOutcome, ChangeRefused};
 use grapevine_configuration::cluster_state::{ClusterChange, EntryChange};
 use grapevine_dns::zone::{Change, Name, Prerequisite, RecordKey, RecordType, Zone, metazone_name};
 use grapevine_replication::{
-    MetazoneDraft, DropRefused, EditOrigin, EditSource, EditTerms, FileNote, IncarnationId, NoteKind, Rival, Stated,
-    VersionHash, WholeSource, change_metazone_notes,
+    DropRefused, EditOrigin, EditSource, EditTerms, FileBaseline, IncarnationId, MetazoneDraft, Rival, SharedFactKind,
+    Stated, VersionHash, WholeSource, change_shared_facts,
 };
 
 use super::transaction::{Part, Transaction};
@@ -44,7 +44,7 @@ pub enum Command {
     },
     /// Create the zones of this node's files, all or none, when it joins or starts a cluster.
     Import(Vec<Zone>),
-    /// Note the last serial of a deleted zone in the metazone. Only the node itself requests it.
+    /// Record the last serial of a deleted zone in the metazone. Only the node itself requests it.
     Remember {
         /// The zone's origin.
         zone: Name,
@@ -107,16 +107,16 @@ pub enum Command {
         /// Where the request comes from.
         source: EditSource,
     },
-    /// Execute a command for a saved file, and store the note about the file in the same write.
+    /// Execute a command for a saved file, and store the baseline of the file in the same write.
     FromFile {
         /// The command.
         command: Box<Command>,
-        /// The note.
-        note: FileNote,
+        /// The baseline.
+        baseline: FileBaseline,
     },
-    /// Store a note about a file; nothing else changes.
-    Note(FileNote),
-    /// Change entries of the metazone that nodes make for themselves: notes, and edits that they have to repeat. The configuration
+    /// Store the baseline of a file; nothing else changes.
+    Baseline(FileBaseline),
+    /// Change entries of the metazone that nodes make for themselves: shared facts, and edits that they have to repeat. The configuration
     /// changes with [`ConfigChange`].
     Configure {
         /// The changes.
@@ -133,9 +133,9 @@ impl Command {
         Part::from(change).into_command(source)
     }
 
-    /// A change of the metazone's notes that the node makes by itself.
-    pub fn notes(kind: NoteKind, remove: Vec<String>, add: Vec<String>) -> Command {
-        let edit = MetazoneDraft::of_entries(change_metazone_notes(kind, &remove, &add));
+    /// A change of the shared facts that the node makes by itself.
+    pub fn facts(kind: SharedFactKind, remove: Vec<String>, add: Vec<String>) -> Command {
+        let edit = MetazoneDraft::of_entries(change_shared_facts(kind, &remove, &add));
         Command::Configure { edit, source: EditSource::new(EditOrigin::System) }
     }
 
@@ -158,10 +158,12 @@ impl Command {
             Command::Config(config) => config.change.zone(),
             Command::Commit(transaction) => transaction.parts.first().map_or_else(metazone_name, Part::zone),
             Command::Create { content, .. } => content.origin().clone(),
-            Command::Import(contents) => contents.first().map_or_else(metazone_name, |content| content.origin().clone()),
+            Command::Import(contents) => {
+                contents.first().map_or_else(metazone_name, |content| content.origin().clone())
+            }
             Command::Declare(Declare { content, .. }) | Command::Replace { content, .. } => content.origin().clone(),
             Command::FromFile { command, .. } => command.zone(),
-            Command::Note(note) => note.zone.clone(),
+            Command::Baseline(baseline) => baseline.zone.clone(),
             Command::Configure { .. } | Command::Forget { .. } | Command::NewCluster => metazone_name(),
             Command::Delete { zone, .. }
             | Command::Await { zone, .. }

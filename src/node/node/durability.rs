@@ -381,7 +381,7 @@ fn what_is_lost(writes: &[Write]) -> &'static str {
     let all = |is: fn(&Write) -> bool| writes.iter().all(is);
     if all(|write| matches!(write, Write::History { .. })) {
         "the history cannot be stored"
-    } else if all(|write| matches!(write, Write::Erase { .. } | Write::Facts(_) | Write::FileNote(_))) {
+    } else if all(|write| matches!(write, Write::Erase { .. } | Write::Facts(_) | Write::FileBaseline(_))) {
         "this node's own notes cannot be stored"
     } else {
         "edits of other nodes cannot be stored, so they are not served yet"

@@ -7,7 +7,7 @@
 mod blocking;
 mod confirmation;
 mod declare;
-mod file_notes;
+mod file_baselines;
 mod leftovers;
 mod overlays;
 mod queue;
@@ -23,10 +23,10 @@ use std::sync::Arc;
 use grapevine_configuration::blocking::{BlockingReader, ChangeOutcome};
 use grapevine_dns::zone::{Name, metazone_name};
 use grapevine_membership::report::WriteFailure;
-use grapevine_replication::{Batch, Changed, EditError, FileNote, StageError, Staged, Stated, Write};
+use grapevine_replication::{Batch, Changed, EditError, FileBaseline, StageError, Staged, Stated, Write};
 
 use self::confirmation::Confirmations;
-use self::file_notes::FileNotes;
+use self::file_baselines::FileBaselines;
 use self::transaction::PartResult;
 use self::waiter::Waiter;
 use super::outbox::Timer;
@@ -70,16 +70,16 @@ pub(super) struct Edits {
     waiting: VecDeque<(Option<Ticket>, Command)>,
     staged: BTreeMap<PersistId, (Vec<Waiter>, Vec<Staged>)>,
     expected: BTreeMap<Ticket, Expected>,
-    file_notes: FileNotes,
+    file_baselines: FileBaselines,
     confirmations: Confirmations,
     /// Reads the blocking configuration, for changes of it.
     blocking_reader: BlockingReader,
 }
 
 impl Edits {
-    /// Begins with the notes about zone files that the store kept.
-    pub(super) fn new(notes: &[FileNote]) -> Edits {
-        Edits { file_notes: FileNotes::new(notes), ..Edits::default() }
+    /// Begins with the baselines of zone files that the store kept.
+    pub(super) fn new(baselines: &[FileBaseline]) -> Edits {
+        Edits { file_baselines: FileBaselines::new(baselines), ..Edits::default() }
     }
 
     /// Accepts a command, and stages it if nothing stands in its way. It is answered with [`Effect::Done`].
@@ -91,8 +91,8 @@ impl Edits {
             return self.done(state, ticket, Err(CommandError::NotInitialised));
         }
         let mut command = match (ticket, command) {
-            (Some(ticket), Command::FromFile { command, note }) => {
-                self.file_notes.hold(ticket, note);
+            (Some(ticket), Command::FromFile { command, baseline }) => {
+                self.file_baselines.hold(ticket, baseline);
                 *command
             }
             (_, Command::Config(ConfigChange { change, source, .. })) if change.edits_two_zones() => {
@@ -182,8 +182,8 @@ impl Edits {
         staged.iter().for_each(|staged| state.replica.abandon(staged));
         state.facts.actor = None;
         let writes = staged.iter().filter_map(Staged::erasure).chain([Write::Facts(state.facts.clone())]);
-        let notes = self.file_notes.undo(&waiters);
-        state.persist(writes.chain(notes).collect());
+        let baselines = self.file_baselines.undo(&waiters);
+        state.persist(writes.chain(baselines).collect());
         self.refuse(state, waiters, refusal);
     }
 
@@ -201,11 +201,11 @@ impl Edits {
             return self.done(state, Some(ticket), Ok(answer));
         }
         if let Some(refusal) = batches.first().and_then(|batch| lost_meanwhile(state, batch)) {
-            let notes = self.file_notes.undo(&waiters);
-            state.persist(notes);
+            let baselines = self.file_baselines.undo(&waiters);
+            state.persist(baselines);
             return self.refuse(state, waiters, &refusal);
         }
-        self.file_notes.note_stored(&waiters);
+        self.file_baselines.note_stored(&waiters);
         self.answer_all(state, waiters, batches);
     }
 
@@ -222,20 +222,20 @@ impl Edits {
         }
     }
 
-    /// Writes the staged batches of one or more zones, all or none, and the notes that came with their commands.
+    /// Writes the staged batches of one or more zones, all or none, and the baselines that came with their commands.
     fn persist(&mut self, state: &mut NodeState, waiters: Vec<Waiter>, mut staged: Vec<Staged>) {
         if let Some(batch) = staged.iter().flat_map(Staged::batches).next() {
             state.continue_as(batch.dot.actor);
         }
-        let notes = self.file_notes.stage(&waiters);
+        let baselines = self.file_baselines.stage(&waiters);
         let writes = staged.iter_mut().flat_map(|staged| std::mem::take(&mut staged.writes));
-        let id = state.durability.persist_edit(writes.chain(notes).collect(), &mut state.out);
+        let id = state.durability.persist_edit(writes.chain(baselines).collect(), &mut state.out);
         self.staged.insert(id, (waiters, staged));
     }
 
-    /// Writes the edit of some commands. If they change nothing, they are answered once the notes that came with them are on disk.
+    /// Writes the edit of some commands. If they change nothing, they are answered once the baselines that came with them are on disk.
     fn store(&mut self, state: &mut NodeState, waiters: Vec<Waiter>, staged: Option<Staged>) {
-        if staged.is_some() || self.file_notes.are_brought_by(&waiters) {
+        if staged.is_some() || self.file_baselines.are_brought_by(&waiters) {
             self.persist(state, waiters, vec![staged.unwrap_or_default()]);
         } else {
             self.answer_all(state, waiters, Vec::new());
@@ -257,7 +257,7 @@ impl Edits {
     ) {
         if let Some(ticket) = ticket {
             self.expected.remove(&ticket);
-            self.file_notes.drop_waiting(ticket);
+            self.file_baselines.drop_waiting(ticket);
         }
         match (ticket, result) {
             (Some(ticket), Ok(applied)) => {

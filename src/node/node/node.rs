@@ -54,7 +54,7 @@ impl Node {
     /// Creates a node from the contents of its store. The first event starts it.
     pub fn new(config: NodeConfig, saved: StoredState, now: Now) -> Node {
         Node {
-            edits: Edits::new(&saved.file_notes),
+            edits: Edits::new(&saved.file_baselines),
             state: NodeState::new(config, saved, now),
             upkeep: TableUpkeep::default(),
             scanned: Default::default(),
@@ -141,7 +141,7 @@ impl Node {
         state.with_membership(|membership, now, out| membership.start(now, out));
         let withdrawals = state.withdraw_verdicts();
         self.withdrawing = withdrawals.iter().map(Command::zone).collect();
-        // Before any sync: a member that was upgraded earlier has deleted the notes that identify this node's legacy records.
+        // Before any sync: a member that was upgraded earlier has deleted the facts that identify this node's legacy records.
         for command in state.convert_aliases(|_| true).into_iter().chain(withdrawals) {
             self.edits.enqueue(state, None, command);
         }

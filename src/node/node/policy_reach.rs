@@ -46,7 +46,7 @@ impl PolicyReach {
                 self.add_zone(content)
             }
             Part::Config(change) => self.add_decision(change),
-            Part::Delete(_) | Part::Notes { .. } | Part::Unmirror(_) => {}
+            Part::Delete(_) | Part::Annotations { .. } | Part::Unmirror(_) => {}
         }
     }
 

@@ -4,7 +4,7 @@ use grapevine_configuration::blocking::BlockingChange;
 use grapevine_configuration::cluster_state::{ClusterChange, EntryChange};
 use grapevine_configuration::update::ZoneUpdate;
 use grapevine_dns::zone::{Change, Name, RecordType, Zone, metazone_name};
-use grapevine_replication::{EditSource, EditTerms, WholeSource, ZoneNote};
+use grapevine_replication::{Annotation, EditSource, EditTerms, WholeSource};
 
 use super::command::{Command, ConfigChange, Declare, DirectEdit, Edit};
 use super::wait::Wait;
@@ -48,14 +48,14 @@ pub enum Part {
     Unmirror(Name),
     /// Changes the cluster's configuration.
     Config(ClusterChange),
-    /// Changes the notes of external tools about a zone that exists, or that an earlier part creates.
-    Notes {
+    /// Changes the annotations of external tools about a zone that exists, or that an earlier part creates.
+    Annotations {
         /// The zone.
         zone: Name,
-        /// The notes to remove.
-        remove: Vec<ZoneNote>,
-        /// The notes to add.
-        add: Vec<ZoneNote>,
+        /// The annotations to remove.
+        remove: Vec<Annotation>,
+        /// The annotations to add.
+        add: Vec<Annotation>,
     },
 }
 
@@ -72,7 +72,7 @@ impl Transaction {
 
     /// Whether the history needs a common id to find all its parts.
     pub fn needs_change_id(&self) -> bool {
-        self.parts.len() > 1 || matches!(self.parts[..], [Part::Notes { .. }])
+        self.parts.len() > 1 || matches!(self.parts[..], [Part::Annotations { .. }])
     }
 
     /// The command for the node. A single part becomes a command of its own, which joins the group commit.
@@ -146,7 +146,7 @@ impl Part {
                 content.origin().clone()
             }
             Part::Config(change) => change.zone(),
-            Part::Notes { .. } | Part::Unmirror(_) => metazone_name(),
+            Part::Annotations { .. } | Part::Unmirror(_) => metazone_name(),
         }
     }
 }

@@ -7,7 +7,7 @@ use grapevine_configuration::cluster_state::{EntryChange, EntryDraft};
 use grapevine_configuration::tables::{Author, Tables};
 use grapevine_dns::rendezvous::choose_member;
 use grapevine_dns::zone::{Zone, ZoneSet};
-use grapevine_replication::migration::{AliasNote, alias_conversions};
+use grapevine_replication::migration::{AliasFact, alias_conversions};
 use grapevine_replication::{ClientRequest, EditSource};
 
 use super::edits::Edits;
@@ -47,14 +47,14 @@ impl NodeState {
         EntryDraft::new(zones, self.tables().clone(), author)
     }
 
-    /// The commands that convert some aliases from their legacy form into observations, each zone atomically with its notes.
-    pub(super) fn convert_aliases(&self, is_wanted: impl Fn(&AliasNote) -> bool) -> Vec<Command> {
+    /// The commands that convert some aliases from their legacy form into observations, each zone atomically with its facts.
+    pub(super) fn convert_aliases(&self, is_wanted: impl Fn(&AliasFact) -> bool) -> Vec<Command> {
         let mut commands = Vec::new();
-        for (zone, (changes, notes)) in alias_conversions(self.replica.served(), is_wanted) {
+        for (zone, (changes, facts)) in alias_conversions(self.replica.served(), is_wanted) {
             let request = Some(ClientRequest::of_set("conversion", self.out.now().wall_ms));
             let source = EditSource { request, ..EditSource::legacy_alias(&zone) };
             let records = (!changes.is_empty()).then(|| Part::records(zone, changes));
-            let parts = records.into_iter().chain([Part::from(EntryChange::DropAliasNotes(notes))]).collect();
+            let parts = records.into_iter().chain([Part::from(EntryChange::DropAliasFacts(facts))]).collect();
             commands.push(Command::Commit(Transaction::new(parts, source)));
         }
         commands
@@ -90,7 +90,7 @@ impl TableUpkeep {
             return Vec::new();
         }
         // A store of an earlier release can have aliases in their legacy form.
-        let mut commands = state.convert_aliases(|note| state.owns(&(&note.zone, &note.owner)));
+        let mut commands = state.convert_aliases(|fact| state.owns(&(&fact.zone, &fact.owner)));
         commands.extend(state.missing_privacy());
         let (tables, expiry_ms) = (state.tables().clone(), now.wall_ms.saturating_sub(TOMBSTONE_MS));
         // The clock of a machine that has just started can be far off.

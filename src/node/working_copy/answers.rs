@@ -15,11 +15,11 @@ impl WorkingCopy {
     /// Handles the node's answer to a command for a text.
     pub(super) fn answered(&mut self, origin: &Name, result: Result<Applied, CommandError>) -> Vec<FileEffect> {
         let Some(file) = self.files.get_mut(origin) else { return Vec::new() };
-        let (saved, note, decides) = match std::mem::take(&mut file.state) {
-            FileState::Asked { saved: Some(saved), note, decides } => (saved, *note, decides),
+        let (saved, baseline, decides) = match std::mem::take(&mut file.state) {
+            FileState::Asked { saved: Some(saved), baseline, decides } => (saved, *baseline, decides),
             // The next publication shows the deletion of the zone.
-            FileState::Asked { saved: None, note, decides } if result.is_ok() => {
-                file.state = FileState::Asked { saved: None, note, decides };
+            FileState::Asked { saved: None, baseline, decides } if result.is_ok() => {
+                file.state = FileState::Asked { saved: None, baseline, decides };
                 return Vec::new();
             }
             FileState::Asked { saved: None, .. } => {
@@ -36,7 +36,7 @@ impl WorkingCopy {
             Err(error) => return self.refused(saved, &error, decides),
         };
         let taken_out = file.taken_out_by(&saved.text);
-        file.note = note;
+        file.baseline = baseline;
         let next = file.next.take();
         let mut effects = self.accept(&saved, Some(&applied), None);
         if !taken_out.is_empty() {
@@ -149,7 +149,7 @@ impl WorkingCopy {
             (Decision::Approve, HoldReason::Missing, _) => {
                 let command = Part::Delete(origin.clone()).into_command(EditSource::new(EditOrigin::File));
                 let file = self.file(origin);
-                file.state = FileState::Asked { saved: None, note: Box::new(file.note.clone()), decides: true };
+                file.state = FileState::Asked { saved: None, baseline: Box::new(file.baseline.clone()), decides: true };
                 vec![FileEffect::Ask(Box::new(command))]
             }
             (Decision::Approve, cause, Some(saved)) if cause.is_approvable() => {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use grapevine_dns::master::Marker;
 use grapevine_dns::zone::{Name, RecordKey, Zone};
 
-use super::note::Note;
+use super::baseline::Baseline;
 use super::{Hold, HoldReason, SavedText, SharedFile, Text, TextHash, marker_of};
 
 /// The number of versions that are kept in memory of those that a file contained recently. Most saves are made from one
@@ -18,7 +18,7 @@ const MAX_SHOWN: usize = 4;
 #[derive(Debug, Default)]
 pub(super) struct File {
     /// The part that survives restarts.
-    pub(super) note: Note,
+    pub(super) baseline: Baseline,
     /// The text that was accepted or written last. `None` if this node has never accepted or written the file.
     pub(super) accepted: Option<Accepted>,
     /// The zone that the file contained at the start of the node, when it was offered to the cluster, and its marker.
@@ -66,7 +66,7 @@ pub(super) enum FileState {
     /// The version that a text was made from is being looked up by its marker.
     Seeking { saved: Box<SavedText>, marker: Marker },
     /// The node was asked to execute the command for a text.
-    Asked { saved: Option<Box<SavedText>>, note: Box<Note>, decides: bool },
+    Asked { saved: Option<Box<SavedText>>, baseline: Box<Baseline>, decides: bool },
     /// The node accepts no edits yet, or not this one.
     Waiting { saved: Box<SavedText> },
     /// The text was never part of the cluster's zone. It is copied to another file, and then the zone replaces it.
@@ -77,9 +77,9 @@ pub(super) enum FileState {
 
 impl File {
     /// The file of a zone that this node had before its restart.
-    pub(super) fn remembered(note: Note) -> File {
-        let accepted = Some(Accepted { hash: note.text, marker: note.marker() });
-        File { note, accepted, ..File::default() }
+    pub(super) fn remembered(baseline: Baseline) -> File {
+        let accepted = Some(Accepted { hash: baseline.text, marker: baseline.marker() });
+        File { baseline, accepted, ..File::default() }
     }
 
     pub(super) fn is_known(&self) -> bool {

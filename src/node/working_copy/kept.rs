@@ -15,7 +15,7 @@ impl File {
     /// text, so after its first deployment it takes nothing out.
     pub(super) fn taken_out_by(&self, text: &Text) -> Vec<RecordKey> {
         let before = self.accepted.and_then(|accepted| accepted.marker).and_then(|marker| self.shown(marker));
-        let Some(before) = before.filter(|_| text.marker.is_none() && !self.note.is_of_deployment()) else {
+        let Some(before) = before.filter(|_| text.marker.is_none() && !self.baseline.is_of_deployment()) else {
             return Vec::new();
         };
         let removed = |change| if let Change::Remove(key) = change { Some(key) } else { None };

@@ -6,10 +6,10 @@ use std::time::Duration;
 use grapevine_dns::master::{Diagnostic, Marker};
 use grapevine_dns::zone::{Change, Name, NameMap, PrivateZones, RecordKey, Zone, ZoneSet, serial_gt};
 use grapevine_membership::report::Decision;
-use grapevine_replication::{EditOrigin, EditSource, FileNote, FoundVersion, WholeSource, is_deleted};
+use grapevine_replication::{EditOrigin, EditSource, FileBaseline, FoundVersion, WholeSource, is_deleted};
 
+use super::baseline::Baseline;
 use super::file::{Accepted, File, FileState};
-use super::note::Note;
 use super::{
     Arrival, Hold, HoldReason, SavedText, SharedFile, Text, TextHash, WriteObstacle, is_replicated, marker_of,
     soa_signature, unlikely,
@@ -121,21 +121,21 @@ pub struct WorkingCopy {
     pub(super) private: PrivateZones,
     /// The versions that the node had when it started.
     pub(super) stored: NameMap<Marker>,
-    /// The files whose notes could not be read at the start.
+    /// The files whose baselines could not be read at the start.
     pub(super) unread: Vec<Name>,
 }
 
 impl WorkingCopy {
-    /// A working copy with the notes and the zones that were in the node's store at the start.
-    pub fn new(node: &str, kind: DirectoryKind, notes: &[FileNote], stored: &ZoneSet) -> WorkingCopy {
+    /// A working copy with the baselines and the zones that were in the node's store at the start.
+    pub fn new(node: &str, kind: DirectoryKind, baselines: &[FileBaseline], stored: &ZoneSet) -> WorkingCopy {
         let (mut files, mut unread) = (NameMap::default(), Vec::new());
-        for note in notes.iter().filter(|_| kind == DirectoryKind::Edited) {
-            let Some(read) = Note::read(note) else { continue };
+        for baseline in baselines.iter().filter(|_| kind == DirectoryKind::Edited) {
+            let Some(read) = Baseline::read(baseline) else { continue };
             if read.is_err() {
-                unread.push(note.zone.clone());
+                unread.push(baseline.zone.clone());
             }
-            // Without its note, the file is still one that this node had. Any text in it counts as written since.
-            files.insert(note.zone.clone(), Box::new(File::remembered(read.unwrap_or_default())));
+            // Without its baseline, the file is still one that this node had. Any text in it counts as written since.
+            files.insert(baseline.zone.clone(), Box::new(File::remembered(read.unwrap_or_default())));
         }
         let stored = stored.iter().filter(|zone| is_replicated(zone));
         let stored = stored.map(|zone| (zone.origin().clone(), marker_of(zone))).collect();
@@ -155,7 +155,7 @@ impl WorkingCopy {
         Marker { is_private: self.private.contains(zone.origin()), ..marker_of(zone).written_by(&self.node) }
     }
 
-    /// The zones whose notes could not be read at the start.
+    /// The zones whose baselines could not be read at the start.
     pub fn unread(&self) -> &[Name] {
         &self.unread
     }
@@ -335,7 +335,7 @@ impl WorkingCopy {
         if !is_raised && served.has_same_content(&text.zone) {
             return self.accept(&saved, None, None);
         }
-        // Without its notes, as after a move to another directory, a file of this node still names the version it was made from.
+        // Without its baseline, as after a move to another directory, a file of this node still names the version it was made from.
         let was_stored = self.stored.contains_key(&origin);
         let is_from_before = text.marker.is_some() && was_stored;
         let file = self.file(&origin);
@@ -384,7 +384,7 @@ impl WorkingCopy {
         {
             return self.merge(saved, &before.zone, |_| false, may_shrink);
         }
-        let last = file.accepted.and_then(|accepted| accepted.marker).or(file.note.base()).or(stored);
+        let last = file.accepted.and_then(|accepted| accepted.marker).or(file.baseline.base()).or(stored);
         let marker = match (text.marker, last, saved.arrival) {
             (Some(marker), ..) => marker,
             // The file was written while the node did not run. Others may have deployed since.
@@ -399,7 +399,7 @@ impl WorkingCopy {
         }
         // Only the history has the saves of this copy on other nodes, and very large ones.
         let needs_history = marker.writer.is_some()
-            && (marker.copy_id() != self.marker(&served).copy_id() || self.file(&origin).note.lacks_save(marker));
+            && (marker.copy_id() != self.marker(&served).copy_id() || self.file(&origin).baseline.lacks_save(marker));
         match self.recent_version(&origin, marker).filter(|_| may_shrink || !needs_history) {
             Some(version) => self.merge_recent(saved, &version, may_shrink),
             None => {
@@ -444,8 +444,8 @@ impl WorkingCopy {
         }
         let content = saved.text.zone.clone();
         let command = Part::Create(content).into_command(source(&saved));
-        let note = self.file(&origin).note.after(&saved.text, None);
-        self.ask(saved, command, note)
+        let baseline = self.file(&origin).baseline.after(&saved.text, None);
+        self.ask(saved, command, baseline)
     }
 
     /// Whether a file goes with its zone: the zone was in it, or was made from it, and no other zone needs it.
@@ -465,8 +465,8 @@ impl WorkingCopy {
         let content = saved.text.zone.clone();
         let command =
             Command::Replace { content, from: WholeSource::Signer, dry_run: false, wait: None, source: source(&saved) };
-        let note = self.file(&origin).note.after(&saved.text, None);
-        self.ask(saved, command, note)
+        let baseline = self.file(&origin).baseline.after(&saved.text, None);
+        self.ask(saved, command, baseline)
     }
 
     /// Handles a text that declares the content of the zone.
@@ -481,8 +481,8 @@ impl WorkingCopy {
         let declare = Declare { previous, may_shrink, compared_with, source: source(&saved), ..Declare::of(content) };
         let command = Command::Declare(declare);
         let served = served.map(|served| marker_of(&served));
-        let note = self.file(saved.origin()).note.after_deployment(&saved.text, served);
-        self.ask(saved, command, note)
+        let baseline = self.file(saved.origin()).baseline.after_deployment(&saved.text, served);
+        self.ask(saved, command, baseline)
     }
 
     /// Accepts a declaration that was written while the node did not run, unless it lacks records that others have
@@ -503,23 +503,25 @@ impl WorkingCopy {
     pub(super) fn revert(&mut self, saved: Box<SavedText>) -> Vec<FileEffect> {
         let origin = saved.origin().clone();
         let Some(served) = self.served(&origin) else { return self.decide(saved, true) };
-        let note = self.file(&origin).note.after(&saved.text, None);
+        let baseline = self.file(&origin).baseline.after(&saved.text, None);
         let edit = Edit { zone: origin, changes: served.diff(&saved.text.zone), serial: None, source: source(&saved) };
         // The switch to an earlier release is a deployment, not a manual change.
         let command = if saved.arrival == Arrival::Switched { Command::Amend(edit) } else { Command::Edit(edit) };
-        self.ask(saved, command, note)
+        self.ask(saved, command, baseline)
     }
 
-    pub(super) fn ask(&mut self, saved: Box<SavedText>, command: Command, note: Note) -> Vec<FileEffect> {
+    pub(super) fn ask(&mut self, saved: Box<SavedText>, command: Command, baseline: Baseline) -> Vec<FileEffect> {
         let origin = saved.origin().clone();
         let command = match self.kind {
-            DirectoryKind::Edited => Command::FromFile { command: Box::new(command), note: note.to_file_note(&origin) },
+            DirectoryKind::Edited => {
+                Command::FromFile { command: Box::new(command), baseline: baseline.to_file_baseline(&origin) }
+            }
             // A declared file is declared again whenever it is written, which is harmless.
             DirectoryKind::Declared => command,
         };
         let file = self.file(&origin);
         (file.state, file.has_news) =
-            (FileState::Asked { saved: Some(saved), note: Box::new(note), decides: false }, false);
+            (FileState::Asked { saved: Some(saved), baseline: Box::new(baseline), decides: false }, false);
         vec![FileEffect::Ask(Box::new(command))]
     }
 

@@ -13,8 +13,8 @@ use grapevine_dns::zone::{
 };
 use grapevine_replication::{ClientRequest, EditSource, FoundVersion, is_added_since};
 
+use super::baseline::MAX_SAVE_RECORDS;
 use super::machine::source;
-use super::note::MAX_SAVE_RECORDS;
 use super::{Arrival, FileEffect, Hold, SavedText, Text, WorkingCopy, marker_of};
 use crate::node::{Command, Edit};
 
@@ -82,7 +82,7 @@ impl WorkingCopy {
         let missed = if text.marker.is_some() { &offset.changes[..] } else { &[] };
         let seen = base.preview(missed);
         let mut changes = seen.unordered_diff(&text.zone);
-        // The note must fit the main file's marker, so it has what the included files have missed.
+        // The baseline must fit the main file's marker, so it has what the included files have missed.
         let merged = (!missed.is_empty()).then(|| Text { zone: Box::new(base.preview(&changes)), ..*text });
         // The author knows the records that only the base has.
         changes.retain(|change| !matches!(change, Change::Remove(key) if added_since(key) && version.has(key)));
@@ -101,20 +101,20 @@ impl WorkingCopy {
         }
         let concurrent = self.served(&origin).map(|served| other_replacements(&seen, &served, &text.zone));
         changes.extend(concurrent.into_iter().flatten().chain(offset.replacements.clone()).map(Change::Contest));
-        let note = match changes.len() > MAX_SAVE_RECORDS {
-            true => self.file(&origin).note.after_large_save(text),
-            false => self.file(&origin).note.after(merged.as_ref().unwrap_or(text), Some(version)),
+        let baseline = match changes.len() > MAX_SAVE_RECORDS {
+            true => self.file(&origin).baseline.after_large_save(text),
+            false => self.file(&origin).baseline.after(merged.as_ref().unwrap_or(text), Some(version)),
         };
         let source = EditSource { request: self.request_of(text, offset.is_saved), ..source(&saved) };
         // A later deployment of the file must remove these records, if it lacks them.
         let command = if text.marker.is_none() && self.is_shared(&origin) { Command::Amend } else { Command::Edit };
-        self.ask(saved, command(Edit { zone: origin, changes, serial, source }), note)
+        self.ask(saved, command(Edit { zone: origin, changes, serial, source }), baseline)
     }
 
     /// The zone in the last save of the same copy: the last one on this node, and what later ones on other nodes have changed.
     fn last_save(&self, saved: &SavedText, version: &Zone) -> Option<Zone> {
         let marker = saved.text.marker?;
-        let here = self.files.get(saved.origin()).and_then(|file| file.note.last_save(marker, version));
+        let here = self.files.get(saved.origin()).and_then(|file| file.baseline.last_save(marker, version));
         let saves = saved.found.iter().flat_map(|found| &found.saves);
         let of_copy = saves.filter(|(source, _)| source.copy_id() == Some(marker.copy_id()));
         let later: Vec<_> = of_copy.take_while(|(source, _)| here.is_none() || source.node != *self.node).collect();

@@ -15,6 +15,7 @@
 //! | missing, or with errors | held: the zone does not change |
 
 mod answers;
+mod baseline;
 mod cause;
 mod declared;
 mod file;
@@ -22,7 +23,6 @@ mod includes;
 mod kept;
 mod machine;
 mod merge;
-mod note;
 mod origin;
 mod published;
 mod shared;
@@ -31,10 +31,10 @@ mod tests;
 mod text;
 mod version;
 
+pub use baseline::accepted_baseline;
 pub use cause::{Hold, HoldReason, WriteObstacle};
 pub use includes::{BaseOffset, IncludeBases, UnknownBase};
 pub use machine::{DirectoryKind, FileEffect, FileEvent, WorkingCopy};
-pub use note::accepted_note;
 pub use origin::unlikely;
 pub use published::replicated_zones;
 pub use shared::SharedFile;

@@ -205,10 +205,11 @@ fn a_save_that_was_stored_before_a_crash_is_not_made_again() {
     let saved = text(&zone(1, &["www", "mine"]), Some(1));
     let effects = scene.tell(read(saved.clone()));
     let Some(FileEffect::Ask(command)) = effects.first() else { panic!("{effects:?}") };
-    let Command::FromFile { note, .. } = &**command else { panic!("{command:?}") };
-    // The process ends after the edit and the note are on disk, and a user removes the record again.
-    let mut scene =
-        Scene { copy: WorkingCopy::new("ns1", DirectoryKind::Edited, std::slice::from_ref(note), &ZoneSet::default()) };
+    let Command::FromFile { baseline, .. } = &**command else { panic!("{command:?}") };
+    // The process ends after the edit and the baseline are on disk, and a user removes the record again.
+    let mut scene = Scene {
+        copy: WorkingCopy::new("ns1", DirectoryKind::Edited, std::slice::from_ref(baseline), &ZoneSet::default()),
+    };
     scene.publish(&zone(3, &["www"]));
     let effects = scene.tell(read(SavedText { arrival: Arrival::Found, ..saved }));
     assert_matches!(effects[..], [FileEffect::Outdated], "{effects:?}");
@@ -216,7 +217,7 @@ fn a_save_that_was_stored_before_a_crash_is_not_made_again() {
 }
 
 #[test]
-fn a_save_is_merged_though_the_node_has_no_notes_about_the_file() {
+fn a_save_is_merged_though_the_node_has_no_baselines_about_the_file() {
     let stored = zone(2, &["www", "theirs"]);
     let copy = WorkingCopy::new("ns1", DirectoryKind::Edited, &[], &ZoneSet::new([Arc::new(stored.clone())]));
     let mut scene = Scene { copy };
@@ -227,9 +228,9 @@ fn a_save_is_merged_though_the_node_has_no_notes_about_the_file() {
 }
 
 #[test]
-fn a_file_whose_note_is_damaged_does_not_bring_a_deleted_zone_back() {
-    let note = grapevine_replication::FileNote { zone: origin(), note: Some(b"\xff".as_slice().into()) };
-    let copy = WorkingCopy::new("ns1", DirectoryKind::Edited, &[note], &ZoneSet::default());
+fn a_file_whose_baseline_is_damaged_does_not_bring_a_deleted_zone_back() {
+    let baseline = grapevine_replication::FileBaseline { zone: origin(), baseline: Some(b"\xff".as_slice().into()) };
+    let copy = WorkingCopy::new("ns1", DirectoryKind::Edited, &[baseline], &ZoneSet::default());
     assert_eq!(copy.unread(), [origin()]);
     let mut scene = Scene { copy };
     scene.publish_without_zone();
@@ -352,11 +353,11 @@ fn a_file_from_a_downtime_is_compared_with_the_same_version_after_every_restart(
     let mut scene = Scene::new(DirectoryKind::Edited, &zone(1, &["www"]));
     let effects = scene.tell(read(text(&zone(1, &["www", "mine"]), None)));
     let Some(FileEffect::Ask(command)) = effects.first() else { panic!("nothing is asked for: {effects:?}") };
-    let Command::FromFile { note, .. } = &**command else { panic!("{command:?}") };
+    let Command::FromFile { baseline, .. } = &**command else { panic!("{command:?}") };
     let newest = zone(3, &["www", "mine", "theirs"]);
     for stored in [zone(2, &["www", "mine"]), newest.clone()] {
         let stored = ZoneSet::new([Arc::new(stored)]);
-        scene.copy = WorkingCopy::new("ns1", DirectoryKind::Edited, std::slice::from_ref(note), &stored);
+        scene.copy = WorkingCopy::new("ns1", DirectoryKind::Edited, std::slice::from_ref(baseline), &stored);
         scene.publish(&newest);
         let found = SavedText { arrival: Arrival::Found, ..text(&zone(1, &["www"]), None) };
         let effects = scene.tell(read(found));
@@ -456,12 +457,12 @@ fn a_held_file_suggests_its_rejection_only_if_that_would_succeed() {
 }
 
 #[test]
-fn a_save_that_is_too_large_for_the_note_is_looked_up_when_its_copy_is_saved_again() {
+fn a_save_that_is_too_large_for_the_baseline_is_looked_up_when_its_copy_is_saved_again() {
     let mut scene = Scene::new(DirectoryKind::Edited, &zone(1, &["www"]));
     let mut saved = text(&zone(1, &["www", "new"]), Some(1));
     saved.text.marker = saved.text.marker.map(|marker| marker.written_by("ns1"));
     let file = scene.copy.file(&origin());
-    file.note = file.note.after(&saved.text, Some(&zone(1, &["www"]))).after_large_save(&saved.text);
+    file.baseline = file.baseline.after(&saved.text, Some(&zone(1, &["www"]))).after_large_save(&saved.text);
     assert_matches!(scene.tell(read(saved))[..], [FileEffect::Find(_)]);
 }
 

@@ -47,7 +47,7 @@ impl Disk {
                     self.heads.insert(entry.zone.clone(), head);
                     self.entries.push((*entry).clone());
                 }
-                Write::Facts(_) | Write::FileNote(_) => {}
+                Write::Facts(_) | Write::FileBaseline(_) => {}
             }
         }
     }

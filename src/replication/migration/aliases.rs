@@ -1,4 +1,4 @@
-//! Aliases as releases before 0.2.0 can have stored them: A and AAAA records in the zone, listed by a note in the metazone.
+//! Aliases as releases before 0.2.0 can have stored them: A and AAAA records in the zone, listed by a fact in the metazone.
 //!
 //! A node converts them into observations when it starts. They are not written records, so they are removed from each version that
 //! users see, also from those in the history.
@@ -13,11 +13,13 @@ use grapevine_dns::zone::{
     Change, Name, Record, RecordKey, RecordType, RrsetBuf, Zone, ZoneSet, address_in, address_record,
 };
 
-use crate::{Cause, ChangeKind, HistoryEntry, HistoryPage, NoteKind, metazone_notes, metazone_notes_of, following_zones};
+use crate::{
+    Cause, ChangeKind, HistoryEntry, HistoryPage, SharedFactKind, following_zones, shared_facts, shared_facts_of,
+};
 
 /// The addresses of one alias: `ZONE OWNER TARGET STATE ADDRESS…`.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct AliasNote {
+pub struct AliasFact {
     /// The zone.
     pub zone: Name,
     /// The name with the alias.
@@ -30,10 +32,10 @@ pub struct AliasNote {
     pub addresses: Vec<IpAddr>,
 }
 
-impl FromStr for AliasNote {
+impl FromStr for AliasFact {
     type Err = ();
 
-    fn from_str(text: &str) -> Result<AliasNote, ()> {
+    fn from_str(text: &str) -> Result<AliasFact, ()> {
         let mut words = text.split(' ');
         let mut next = || words.next().ok_or(());
         let mut name = || next()?.parse::<Name>().map_err(drop);
@@ -45,24 +47,24 @@ impl FromStr for AliasNote {
             _ if state == "circular" => AliasTarget::Circular,
             _ => AliasTarget::Answers,
         };
-        Ok(AliasNote { zone, owner, target, state, addresses: words.filter_map(|word| word.parse().ok()).collect() })
+        Ok(AliasFact { zone, owner, target, state, addresses: words.filter_map(|word| word.parse().ok()).collect() })
     }
 }
 
-/// For each zone with wanted notes: the changes that replace their records by observations, and the texts of the notes.
+/// For each zone with wanted facts: the changes that replace their records by observations, and the texts of the facts.
 pub fn alias_conversions(
     zones: &ZoneSet,
-    is_wanted: impl Fn(&AliasNote) -> bool,
+    is_wanted: impl Fn(&AliasFact) -> bool,
 ) -> BTreeMap<Name, (Vec<Change>, Vec<String>)> {
     let (mut conversions, mut following) = (BTreeMap::<Name, (Vec<Change>, Vec<String>)>::new(), None);
-    for text in metazone_notes(zones, NoteKind::Alias) {
-        let Some(AliasNote { zone, owner, target, state, addresses }) = text.parse().ok().filter(&is_wanted) else {
+    for text in shared_facts(zones, SharedFactKind::Alias) {
+        let Some(AliasFact { zone, owner, target, state, addresses }) = text.parse().ok().filter(&is_wanted) else {
             continue;
         };
         let is_secondary = following.get_or_insert_with(|| following_zones(zones)).contains(&zone);
         let editable = zones.get(&zone).filter(|zone| !zone.is_signed() && !is_secondary);
-        let (changes, notes) = conversions.entry(zone).or_default();
-        notes.push(text);
+        let (changes, facts) = conversions.entry(zone).or_default();
+        facts.push(text);
         let Some(zone) = editable else { continue };
         // A new CNAME can shadow the records, so the served zone need not have them.
         changes.extend(addresses.iter().map(|address| Change::Remove(address_record(&owner, *address))));
@@ -76,15 +78,15 @@ pub fn alias_conversions(
     conversions
 }
 
-/// A zone without the address records that the notes list.
+/// A zone without the address records that the facts list.
 pub fn without_alias_addresses(zones: &ZoneSet, zone: &Arc<Zone>) -> Arc<Zone> {
     let texts = if zone.has_aliases() {
-        metazone_notes_of(zones, NoteKind::Alias, |it| it == zone.origin())
+        shared_facts_of(zones, SharedFactKind::Alias, |it| it == zone.origin())
     } else {
         Vec::new()
     };
-    let notes: Vec<AliasNote> = texts.iter().filter_map(|text| text.parse().ok()).collect();
-    let noted = notes.iter().flat_map(|note| note.addresses.iter().map(|it| address_record(&note.owner, *it)));
+    let facts: Vec<AliasFact> = texts.iter().filter_map(|text| text.parse().ok()).collect();
+    let noted = facts.iter().flat_map(|fact| fact.addresses.iter().map(|it| address_record(&fact.owner, *it)));
     let records: BTreeSet<RecordKey> = noted.filter(|record| zone.has(record)).collect();
     if records.is_empty() {
         return Arc::clone(zone);
@@ -106,7 +108,7 @@ pub fn written_zones(zones: &Arc<ZoneSet>) -> Arc<ZoneSet> {
     all
 }
 
-/// Removes the address records of aliases from an older version of a zone. Their notes may be gone, so the history decides:
+/// Removes the address records of aliases from an older version of a zone. Their facts may be gone, so the history decides:
 /// by the edit that added a record, or if that is unknown, by a later one that removed it. `history` returns the entries
 /// before the one with a number, the newest first.
 /// `cleaned_up` has such records that later edits removed: they outlast their ALIAS record for a moment.
@@ -182,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_golden_notes_of_aliases() {
+    fn the_golden_facts_of_aliases() {
         let mut golden = grapevine_dns::codec::golden::Golden::lasting("aliases");
         let name = |text: &str| text.parse::<Name>().expect("a name");
         let states = [AliasTarget::Answers, AliasTarget::Silent(7), AliasTarget::Missing(8), AliasTarget::Circular];
@@ -190,12 +192,12 @@ mod tests {
             let addresses = vec![IpAddr::from([192, 0, 2, 1]), "2001:db8::1".parse().expect("an address")];
             let (zone, owner, target) =
                 (name("shop.example."), name("www.shop.example."), name("www.provider.example."));
-            let note = AliasNote { zone, owner, target, state, addresses };
+            let fact = AliasFact { zone, owner, target, state, addresses };
             let text = format!("shop.example. www.shop.example. www.provider.example. {word} 192.0.2.1 2001:db8::1");
-            golden.text(&format!("AliasNote, {word}"), &text);
-            assert_eq!(text.parse(), Ok(note));
+            golden.text(&format!("AliasFact, {word}"), &text);
+            assert_eq!(text.parse(), Ok(fact));
         }
         golden.check();
-        assert!("shop.example.".parse::<AliasNote>().is_err());
+        assert!("shop.example.".parse::<AliasFact>().is_err());
     }
 }

@@ -20,8 +20,8 @@ use grapevine_dns::zone::{Name, RecordType, ZoneDelta};
 use serde::Deserialize;
 
 use crate::{
-    Authorship, Batch, Cause, Dot, EditSource, HistoryEntry, Hlc, IncarnationId, SavedZone, StoredState,
-    metazone_genesis, convert_chunk,
+    Authorship, Batch, Cause, Dot, EditSource, HistoryEntry, Hlc, IncarnationId, SavedZone, StoredState, convert_chunk,
+    metazone_genesis,
 };
 
 /// The converted content of a store, with what the conversion of its history needs.

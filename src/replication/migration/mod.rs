@@ -9,6 +9,6 @@ mod aliases;
 mod format_3;
 
 pub use aliases::{
-    AliasNote, alias_conversions, remove_former_alias_addresses, without_alias_addresses, written_zones,
+    AliasFact, alias_conversions, remove_former_alias_addresses, without_alias_addresses, written_zones,
 };
 pub use format_3::Converted;

@@ -1,8 +1,8 @@
-//! The facts about a list's downloads that its next owner needs. They are notes in the metazone: `LIST READ_MS REQUEST`, and
+//! The facts about a list's downloads that its next owner needs. They are in the metazone: `LIST READ_MS REQUEST`, and
 //! `LIST source HASH` unless the last download was refused.
 //!
 //! A list that has shrunk is accepted only from a new source, or if a user requests a download after its refusal. The request stays
-//! in the configuration, so the node notes that it is served.
+//! in the configuration, so the node records that it is served.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use grapevine_configuration::cluster_state::ClusterSnapshot;
 use grapevine_control::cluster::Cluster;
 use grapevine_io::host::system_time;
 use grapevine_node::node::Command;
-use grapevine_replication::{NoteKind, metazone_notes};
+use grapevine_replication::{SharedFactKind, shared_facts};
 
 /// The age of a request when its download starts, including clock skew. Requests from before release 0.2.0 are never noted as served.
 const MAX_AGE: Duration = Duration::from_mins(10);
@@ -29,8 +29,8 @@ pub(super) struct LastDownload {
 
 impl LastDownload {
     pub(super) fn of(list: &Blocklist, zones: &ClusterSnapshot) -> LastDownload {
-        let read = |note: &String| {
-            let (read_ms, served) = note.strip_prefix(&list.name)?.strip_prefix(' ')?.split_once(' ')?;
+        let read = |fact: &String| {
+            let (read_ms, served) = fact.strip_prefix(&list.name)?.strip_prefix(' ')?.split_once(' ')?;
             Some(LastDownload { read_ms: read_ms.parse().ok()?, served: served.to_owned(), is_accepted: false })
         };
         let latest = |a: LastDownload, b: LastDownload| LastDownload {
@@ -38,9 +38,9 @@ impl LastDownload {
             served: a.served.max(b.served),
             ..a
         };
-        let notes = metazone_notes(zones, NoteKind::Download);
-        let last = notes.iter().filter_map(read).reduce(latest).unwrap_or_default();
-        LastDownload { is_accepted: notes.contains(&source_note(list)), ..last }
+        let facts = shared_facts(zones, SharedFactKind::Download);
+        let last = facts.iter().filter_map(read).reduce(latest).unwrap_or_default();
+        LastDownload { is_accepted: facts.contains(&source_fact(list)), ..last }
     }
 
     /// Whether a download that starts now may accept a list that has shrunk.
@@ -48,20 +48,20 @@ impl LastDownload {
         !self.is_accepted && list.wanted != self.served && is_recent(&list.wanted)
     }
 
-    /// Replaces the note about a list, and removes those about former lists. A failure does not stop the download.
+    /// Replaces the fact about a list, and removes those about former lists. A failure does not stop the download.
     pub(super) async fn store(&self, list: &Blocklist, cluster: &Cluster) {
-        let mut remove = metazone_notes(&cluster.zones.load(), NoteKind::Download);
+        let mut remove = shared_facts(&cluster.zones.load(), SharedFactKind::Download);
         let is_other = |name: &str| name != list.name && cluster.zones.load().state().blocking().list(name).is_some();
-        remove.retain(|note| !note.split(' ').next().is_some_and(is_other));
+        remove.retain(|fact| !fact.split(' ').next().is_some_and(is_other));
         let mut add = vec![format!("{} {} {}", list.name, self.read_ms, self.served)];
-        add.extend(self.is_accepted.then(|| source_note(list)));
-        if let Err(error) = cluster.execute(Command::notes(NoteKind::Download, remove, add)).await {
+        add.extend(self.is_accepted.then(|| source_fact(list)));
+        if let Err(error) = cluster.execute(Command::facts(SharedFactKind::Download, remove, add)).await {
             tracing::warn!(list = list.name, %error, "the download of a blocklist was not noted for the other nodes");
         }
     }
 }
 
-fn source_note(list: &Blocklist) -> String {
+fn source_fact(list: &Blocklist) -> String {
     let hash = blake3::Hasher::new().update(list.shown_source().as_bytes()).update(&[list.purpose as u8]).finalize();
     format!("{} source {}", list.name, &hash.to_hex()[..16])
 }

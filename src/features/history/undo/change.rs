@@ -16,7 +16,7 @@ use grapevine_dns::master::printable;
 use grapevine_dns::zone::{Name, Record, metazone_name, served_serial};
 use grapevine_node::inquiry::{ChangeName, ChangeOutline, OutlineChange};
 use grapevine_node::node::Part;
-use grapevine_replication::{Authorship, MetazoneRows, Cause, ChangeKind, EditOrigin, HistoryEntry};
+use grapevine_replication::{Authorship, Cause, ChangeKind, EditOrigin, HistoryEntry, MetazoneRows};
 
 use super::fetch::FetchedVersions;
 use crate::history::state::HistoryFeature;

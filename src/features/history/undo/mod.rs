@@ -2,11 +2,11 @@
 //!
 //! `change` finds a change in the history, `plan` works out its inverse, and `routes` applies that as one atomic edit.
 
+mod annotations;
 pub(crate) mod change;
 mod dependents;
 mod fetch;
 mod later;
-mod notes;
 mod plan;
 mod revert;
 pub(crate) mod routes;

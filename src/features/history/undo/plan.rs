@@ -20,7 +20,7 @@ use grapevine_control::cluster::versions;
 use grapevine_dns::text::and_more;
 use grapevine_dns::zone::{Change, Name, RevertedEdit, Zone, ZoneDelta, served_serial};
 use grapevine_node::node::{Part, ZoneStatus};
-use grapevine_replication::{Cause, EditOrigin, EditTerms, HistoryEntry, Hlc, change_key, is_note};
+use grapevine_replication::{Cause, EditOrigin, EditTerms, HistoryEntry, Hlc, change_key, is_annotation};
 
 use super::change::RecordedChange;
 use super::fetch::FetchedVersions;
@@ -74,8 +74,8 @@ pub(super) fn check_access(shared: &HistoryFeature, caller: &Caller, change: &Re
     change.entries.iter().try_for_each(|entry| match entry.cause {
         // An editor can approve the deletion of a file, which removes the access rules of the zone's metadata.
         _ if entry.is_configuration() && change.is_file_deletion() => Ok(()),
-        // `Planner::notes` checks the permission for notes.
-        _ if entry.is_configuration() && entry.delta.as_ref().is_some_and(has_only_notes) => Ok(()),
+        // `Planner::annotations` checks the permission for those.
+        _ if entry.is_configuration() && entry.delta.as_ref().is_some_and(has_only_annotations) => Ok(()),
         _ if entry.is_configuration() => match rows_of(slice::from_ref(entry)).permission(&TABLES) {
             Permission::EditPolicy => shared.permissions.check_right(caller, Needs::Editor, Some(&policy_zone())),
             _ => shared.permissions.check_right(caller, Needs::Admin, None),
@@ -91,8 +91,8 @@ pub(super) fn check_access(shared: &HistoryFeature, caller: &Caller, change: &Re
     })
 }
 
-fn has_only_notes(delta: &ZoneDelta) -> bool {
-    delta.removed.iter().chain(&delta.added).all(|record| is_note(record.owner.as_wire()))
+fn has_only_annotations(delta: &ZoneDelta) -> bool {
+    delta.removed.iter().chain(&delta.added).all(|record| is_annotation(record.owner.as_wire()))
 }
 
 /// The net effect of history entries on the tables.
@@ -160,7 +160,7 @@ impl Planner<'_> {
         for deletion in change.entries.iter().filter(|entry| matches!(entry.cause, Cause::Deleted(_))) {
             planner.catalog_properties(deletion).await?;
         }
-        planner.notes(secondaries)?;
+        planner.annotations(secondaries)?;
         Ok(planner.plan)
     }
 

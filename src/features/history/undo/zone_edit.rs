@@ -13,7 +13,7 @@ use grapevine_control::transaction::{CommitOptions, Edited, PartsOrigin, Warning
 use grapevine_dns::zone::{Change, Name, RevertedEdit, metazone_name, served_serial};
 use grapevine_node::inquiry::{By, EditId, FindSerial, KnownEdit};
 use grapevine_node::node::{Part, Transaction};
-use grapevine_replication::{MetazoneRows, Cause, ChangeKind, EditSource, EditTerms, HistoryEntry, Hlc};
+use grapevine_replication::{Cause, ChangeKind, EditSource, EditTerms, HistoryEntry, Hlc, MetazoneRows};
 use serde::Deserialize;
 
 use crate::history::state::{Ctx, HistoryFeature};

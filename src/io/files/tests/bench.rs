@@ -12,7 +12,7 @@ use grapevine_dns::zone::{Change, Name, Zone, ZoneContent, ZoneSet};
 use grapevine_membership::report::{Decision, FileRemarks, HeldFile};
 use grapevine_node::node::{Applied, Command, CommandError, Edit, Effect, Event, NoVersion, Node, NodeConfig, Ticket};
 use grapevine_node::working_copy::{DirectoryKind, is_replicated, marker_of};
-use grapevine_replication::{EditOrigin, EditSource, FileNote, FoundVersion, VersionName};
+use grapevine_replication::{EditOrigin, EditSource, FileBaseline, FoundVersion, VersionName};
 use tempfile::TempDir;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -59,7 +59,7 @@ pub(super) struct World {
     pub(super) crashes: bool,
     /// A zone that another node deletes as soon as it is made from its file.
     pub(super) short_lived: Option<Name>,
-    /// Every command from the files, without the notes about files.
+    /// Every command from the files, without the baselines of files.
     pub(super) commands: Vec<Command>,
     answers: BTreeMap<Ticket, Result<Applied, CommandError>>,
     found: BTreeMap<Ticket, Result<Arc<FoundVersion>, NoVersion>>,
@@ -72,7 +72,7 @@ pub(super) async fn open(
     zones: &Path,
     cache: &Path,
     is_new: bool,
-    notes: &[FileNote],
+    baselines: &[FileBaseline],
     stored: &ZoneSet,
 ) -> Result<(ZoneFiles, Vec<Zone>), FilesError> {
     let (kind, metrics) = (DirectoryKind::Edited, Arc::<Metrics>::default());
@@ -85,7 +85,7 @@ pub(super) async fn open(
         kind,
         include: Vec::new(),
         cache: cache.to_owned(),
-        notes: notes.into(),
+        baselines: baselines.into(),
         stored: Arc::new(stored.clone()),
         is_new,
         metrics,
@@ -95,11 +95,11 @@ pub(super) async fn open(
     Ok((files, offer))
 }
 
-/// The command of a file, without its note.
+/// The command of a file, without its baseline.
 fn asked_for(command: &Command) -> Option<Command> {
     match command {
         Command::FromFile { command, .. } => Some((**command).clone()),
-        Command::Note(_) => None,
+        Command::Baseline(_) => None,
         command => Some(command.clone()),
     }
 }
@@ -277,7 +277,7 @@ impl Bench {
         let saved = world.lock().expect("no panic").disk.read();
         let [zones, cache] = ["zones", "data/texts"].map(|name| home.path().join(name));
         let stored = world.lock().expect("no panic").published.borrow().clone();
-        let opened = open(&zones, &cache, !saved.facts.initialised, &saved.file_notes, &stored).await;
+        let opened = open(&zones, &cache, !saved.facts.initialised, &saved.file_baselines, &stored).await;
         let (files, _) = opened.expect("usable directories");
         let cache = files.context.cache.clone();
         let (commands, mut asked) = mpsc::channel::<CommandRequest>(8);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use grapevine_dns::codec::golden::Golden;
-use grapevine_replication::{Cause, FileNote, HistoryEntry, HistoryHead, HistoryQuery};
+use grapevine_replication::{Cause, FileBaseline, HistoryEntry, HistoryHead, HistoryQuery};
 use redb::{ReadTransaction, ReadableDatabase};
 
 use super::*;
@@ -47,13 +47,13 @@ fn filled(directory: &TempDir) -> Store {
         journal(ZONE, 0),
         Write::History { entry: Arc::new(entry), head },
         Write::Facts(facts),
-        Write::FileNote(FileNote { zone, note: Some(b"a note".as_slice().into()) }),
+        Write::FileBaseline(FileBaseline { zone, baseline: Some(b"a note".as_slice().into()) }),
     ];
     for write in &writes {
         // Another kind of write needs a row here if it makes one.
         match write {
             Write::Journal { .. } | Write::Checkpoint { .. } | Write::History { .. } => {}
-            Write::Facts(_) | Write::FileNote(_) | Write::Erase { .. } | Write::Forget { .. } => {}
+            Write::Facts(_) | Write::FileBaseline(_) | Write::Erase { .. } | Write::Forget { .. } => {}
         }
     }
     store.commit(&[&writes]).expect("a commit");

@@ -29,7 +29,7 @@ fn directory() -> TempDir {
     tempfile::tempdir().expect("a temporary directory")
 }
 
-/// A batch that is identified by its position, with a note of this size.
+/// A batch that is identified by its position, with a baseline of this size.
 fn batch(incarnation: IncarnationId, position: u64, size: usize) -> Arc<Batch> {
     Arc::new(Batch {
         zone: "example.".parse().expect("a name"),

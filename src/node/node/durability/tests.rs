@@ -3,7 +3,7 @@
 use grapevine_dns::clock::Now;
 use grapevine_dns::zone::Soa;
 use grapevine_membership::report::WriteFailure;
-use grapevine_replication::{Cause, Facts, FileNote, HistoryEntry, HistoryHead, ZoneState};
+use grapevine_replication::{Cause, Facts, FileBaseline, HistoryEntry, HistoryHead, ZoneState};
 
 use super::*;
 use crate::node::Ticket;
@@ -21,8 +21,8 @@ fn facts(generation: u64) -> Vec<Write> {
 }
 
 /// A write about a zone with this many bytes.
-fn note(zone: &str, bytes: usize) -> Vec<Write> {
-    vec![Write::FileNote(FileNote { zone: name(zone), note: Some(vec![0; bytes].into()) })]
+fn baseline(zone: &str, bytes: usize) -> Vec<Write> {
+    vec![Write::FileBaseline(FileBaseline { zone: name(zone), baseline: Some(vec![0; bytes].into()) })]
 }
 
 fn done(ticket: u64, changed: bool) -> Effect {
@@ -120,7 +120,7 @@ fn refused_writes_go_ahead_of_the_next_edit_and_then_all_is_served() {
     tell(&mut disk, 1, false, &mut out);
     assert_eq!(words(&mut out), ["write 1 (1)", "report", "answer 1 unserved"]);
     assert!(disk.is_outdated(&zone) && disk.failure() == Some(FULL));
-    let edit = disk.persist_edit(note("example.", 1), &mut out);
+    let edit = disk.persist_edit(baseline("example.", 1), &mut out);
     assert_eq!((words(&mut out), edit), (vec!["write 2 (2)".to_owned()], PersistId(2)), "it takes along the other");
     assert!(tell(&mut disk, 2, true, &mut out), "all is stored");
     disk.catch_up(snapshot(2), &mut out);
@@ -144,12 +144,12 @@ fn an_edit_stored_after_a_refused_write_is_stored_again_after_it() {
 #[test]
 fn a_zone_that_does_not_fit_delays_no_other() {
     let (mut disk, mut out) = machine();
-    disk.persist(note("large.example.", 60 << 10), &mut out);
+    disk.persist(baseline("large.example.", 60 << 10), &mut out);
     tell(&mut disk, 1, false, &mut out);
-    disk.persist(note("small.example.", 10), &mut out);
+    disk.persist(baseline("small.example.", 10), &mut out);
     assert_eq!(words(&mut out), ["write 1 (1)", "report", "write 2 (1)"]);
     assert!(!disk.accepts(&name("large.example.")) && disk.accepts(&name("small.example.")));
-    disk.persist(note("large.example.", 10), &mut out);
+    disk.persist(baseline("large.example.", 10), &mut out);
     assert_eq!(words(&mut out), Vec::<String>::new(), "it waits behind the refused one");
     tell(&mut disk, 2, true, &mut out);
     assert_eq!(disk.failure(), Some(FULL), "a success of one does not hide the failure of the other");
@@ -162,7 +162,7 @@ fn after_a_refusal_fewer_writes_are_tried_together_until_some_fit() {
     let (mut disk, mut out) = machine();
     let sizes = [("a.", 9_000), ("b.", 100), ("c.", 3_000), ("d.", 200)];
     for (zone, bytes) in sizes {
-        disk.persist(note(zone, bytes), &mut out);
+        disk.persist(baseline(zone, bytes), &mut out);
     }
     for id in 1..=4 {
         tell(&mut disk, id, false, &mut out);
@@ -187,7 +187,7 @@ fn after_a_refusal_fewer_writes_are_tried_together_until_some_fit() {
 fn beyond_the_limit_nothing_is_accepted_until_there_is_room() {
     let (mut disk, mut out) = machine();
     let zone = name("example.");
-    disk.persist(note("example.", LIMIT), &mut out);
+    disk.persist(baseline("example.", LIMIT), &mut out);
     assert!(disk.is_full() && !disk.accepts(&zone) && !disk.admits(&zone), "a slow disk counts too");
     assert_eq!(disk.refuses(&zone), None, "edits of this node wait");
     tell(&mut disk, 1, false, &mut out);
@@ -198,12 +198,12 @@ fn beyond_the_limit_nothing_is_accepted_until_there_is_room() {
 }
 
 #[test]
-fn notes_that_wait_are_replaced_by_later_ones() {
+fn baselines_that_wait_are_replaced_by_later_ones() {
     let (mut disk, mut out) = machine();
     disk.persist(facts(0), &mut out);
     tell(&mut disk, 1, false, &mut out);
     for generation in 1..1_000 {
-        disk.persist([facts(generation), note("example.", 100)].concat(), &mut out);
+        disk.persist([facts(generation), baseline("example.", 100)].concat(), &mut out);
     }
     assert_eq!(disk.unsaved_for_test(), 2);
 }

@@ -273,7 +273,7 @@ fn join(set: &mut Vec<Write>, write: Write) {
 fn replaces(later: &Write, earlier: &Write) -> bool {
     match (later, earlier) {
         (Write::Facts(_), Write::Facts(_)) => true,
-        (Write::FileNote(later), Write::FileNote(earlier)) => later.zone == earlier.zone,
+        (Write::FileBaseline(later), Write::FileBaseline(earlier)) => later.zone == earlier.zone,
         (Write::Checkpoint { incarnation: later, .. }, Write::Checkpoint { incarnation: earlier, .. }) => {
             later == earlier
         }

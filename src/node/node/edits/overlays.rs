@@ -4,7 +4,7 @@
 use grapevine_configuration::blocking::is_generated;
 use grapevine_configuration::policy::policy_zone;
 use grapevine_configuration::view::{SERIAL_OFFSET, View, ViewRefusal, overlay_changes};
-use grapevine_dns::zone::{Change, Name, Soa, Zone, metazone_name, is_wire_occluded, serial_gt};
+use grapevine_dns::zone::{Change, Name, Soa, Zone, is_wire_occluded, metazone_name, serial_gt};
 use grapevine_replication::{EditOrigin, EditSource};
 
 use super::queue::Creation;

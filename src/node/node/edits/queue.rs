@@ -68,8 +68,8 @@ pub(super) struct Sorted {
     pub(super) creations: BTreeMap<Name, Creation>,
     /// Declarations of zones that exist.
     declarations: Vec<(Option<Ticket>, Declare)>,
-    /// Notes about files that come without an edit.
-    notes: Vec<Waiter>,
+    /// Baselines of files that come without an edit.
+    baselines: Vec<Waiter>,
     /// An import, a deletion or another change of the metazone alone.
     metazone: Option<(Option<Ticket>, Command)>,
     /// A transaction. Nothing else is staged in that round.
@@ -94,7 +94,7 @@ impl Sorted {
 
     /// Whether nothing is to be staged but edits of this zone.
     fn has_only(&self, zone: &Name) -> bool {
-        let only_edits = self.creations.is_empty() && self.declarations.is_empty() && self.notes.is_empty();
+        let only_edits = self.creations.is_empty() && self.declarations.is_empty() && self.baselines.is_empty();
         only_edits && self.metazone.is_none() && self.edits.keys().all(|edited| edited == zone)
     }
 
@@ -145,11 +145,11 @@ impl Edits {
     }
 
     fn stage_sorted(&mut self, state: &mut NodeState, sorted: Sorted) {
-        let Sorted { edits, creations, declarations, notes, metazone, transaction, .. } = sorted;
+        let Sorted { edits, creations, declarations, baselines, metazone, transaction, .. } = sorted;
         if let Some((ticket, transaction)) = transaction {
             self.stage_transaction(state, ticket, transaction);
         }
-        self.store(state, notes, None);
+        self.store(state, baselines, None);
         for (zone, edits) in edits {
             self.stage_edits(state, &zone, edits);
         }
@@ -208,7 +208,9 @@ impl Edits {
                 None => self.done_in(state, ticket, &zone, Ok(applied(state, &zone, false))),
             },
             Command::Declare(_) if zone == metazone_name() => {
-                return Err(CommandError::Invalid(format!("{zone} is the internal zone with the cluster's configuration, and cannot be edited")));
+                return Err(CommandError::Invalid(format!(
+                    "{zone} is the internal zone with the cluster's configuration, and cannot be edited"
+                )));
             }
             Command::Declare(declare) if declare.dry_run => {
                 self.done_in(state, ticket, &zone, state.try_declaration(&declare));
@@ -234,11 +236,11 @@ impl Edits {
                 let queued = self.blocking_edit(state, ticket, &change, wait, source)?;
                 sorted.edits.entry(zone).or_default().push(queued);
             }
-            Command::Note(note) => {
+            Command::Baseline(baseline) => {
                 if let Some(ticket) = ticket {
-                    self.file_notes.hold(ticket, note);
+                    self.file_baselines.hold(ticket, baseline);
                 }
-                sorted.notes.push(Waiter { ticket, zone, changed: false });
+                sorted.baselines.push(Waiter { ticket, zone, changed: false });
             }
             command => sorted.metazone = Some((ticket, command)),
         }
@@ -281,7 +283,7 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
             !is_edited && !is_created && is_zone_free && may_list
         }
         Command::Create { source, .. } | Command::Declare(Declare { source, .. }) => can_create(source),
-        Command::Note(_) => !is_edited && !is_created && sorted.metazone.is_none(),
+        Command::Baseline(_) => !is_edited && !is_created && sorted.metazone.is_none(),
         Command::FromFile { .. } | Command::Await { .. } | Command::Forget { .. } | Command::NewCluster => true,
         Command::Adopt { .. } | Command::Withdraw { .. } => !is_edited && is_zone_free,
         Command::Config(ConfigChange { change: ClusterChange::Blocking(_), .. }) => {

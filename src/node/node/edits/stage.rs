@@ -10,8 +10,8 @@ use grapevine_configuration::system_tables::Recreation;
 use grapevine_configuration::tables::RowId;
 use grapevine_dns::zone::{Name, metazone_name};
 use grapevine_replication::{
-    Author, MetazoneDraft, ClientRequest, EditOrigin, EditRequest, EditSource, StageError, Staged, Wanted, rrset_notes,
-    zone_label, zone_notes,
+    Author, ClientRequest, EditOrigin, EditRequest, EditSource, MetazoneDraft, StageError, Staged, Wanted,
+    rrset_annotations, zone_annotations, zone_label,
 };
 
 use super::queue::{Creation, QueuedEdit};
@@ -78,7 +78,7 @@ impl Edits {
         let Some(by) = common.map(|source| state.author(&source)) else { return };
         // The files of a view are imported only once it exists.
         let imported = contents.iter().filter(|zone| by.source.origin == EditOrigin::File && zone.is_overlay());
-        metazone.extend(state.copy_notes(imported));
+        metazone.extend(state.copy_facts(imported));
         let zones = state.served();
         let mut entries = state.entry_draft(&zones, &by.source);
         let restored = restorations.iter().try_for_each(|it| entries.apply(it));
@@ -111,7 +111,7 @@ impl Edits {
         let staged = match command {
             Command::Import(contents) => {
                 let by = Author { source: state.with_node_name(&EditSource::new(EditOrigin::File)), ..system };
-                let mut metazone = MetazoneDraft::of_entries(state.import_notes(contents));
+                let mut metazone = MetazoneDraft::of_entries(state.import_facts(contents));
                 let drafted = state.replica.draft_creation(&mut metazone, contents, &BTreeSet::new());
                 checked(drafted.and_then(|()| state.replica.stage_draft(metazone, by)))?
             }
@@ -241,17 +241,17 @@ impl NodeState {
 
     fn stage_deletion(&mut self, zone: &Name, source: &EditSource) -> Result<Staged, CommandError> {
         let (mut source, zones, deletion) = (self.with_node_name(source), self.served(), self.deletion(zone));
-        let has_notes = !zone_notes(&zones, zone).is_empty() || !rrset_notes(&zones, zone).is_empty();
-        if has_notes {
-            // Its notes go with it as one change.
+        let has_annotations = !zone_annotations(&zones, zone).is_empty() || !rrset_annotations(&zones, zone).is_empty();
+        if has_annotations {
+            // Its annotations go with it as one change.
             let (purpose, now) = (format!("deletion-{}", zone_label(zone)), self.out.now().wall_ms);
             source.request.get_or_insert_with(|| ClientRequest::of_set(&purpose, now));
         }
         let mut entries = self.entry_draft(&zones, &source);
         // For a request, the caller's permissions decide.
-        let notes = if source.origin == EditOrigin::File { zone_notes(&zones, zone) } else { Vec::new() };
+        let annotations = if source.origin == EditOrigin::File { zone_annotations(&zones, zone) } else { Vec::new() };
         entries.apply(&deletion)?;
-        entries.apply(&self.leftover_rules(zone, &notes, false))?;
+        entries.apply(&self.leftover_rules(zone, &annotations, false))?;
         let mut metazone = MetazoneDraft::of_entries(entries.finish()?.0);
         self.replica.draft_deletion(&mut metazone, zone).map_err(|error| refusal(error, zone))?;
         self.stage_draft(metazone, &source, zone)

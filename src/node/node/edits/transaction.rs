@@ -10,7 +10,7 @@ use grapevine_configuration::policy::policy_zone;
 use grapevine_configuration::system_tables::Recreation;
 use grapevine_dns::zone::{Change, Name, Zone, metazone_name, served_serial};
 use grapevine_replication::{
-    Author, Batch, MetazoneDraft, ChangeKind, EditMode, EditRequest, EditSource, EditTerms, Staged, Stated,
+    Author, Batch, ChangeKind, EditMode, EditRequest, EditSource, EditTerms, MetazoneDraft, Staged, Stated,
 };
 
 use super::waiter::Waiter;
@@ -143,17 +143,19 @@ impl Draft<'_> {
                     self.draft_blocking(change, &zone, &mut policies)
                 }
                 // A secondary zone begins with its row.
-                Part::Notes { zone, .. } if self.state.is_new(zone) && !seen.contains(zone) && !may_follow(parts) => {
+                Part::Annotations { zone, .. }
+                    if self.state.is_new(zone) && !seen.contains(zone) && !may_follow(parts) =>
+                {
                     Err(CommandError::NoSuchZone(zone.clone()))
                 }
-                Part::Notes { zone, remove, add } if self.state.is_new(zone) && add.is_empty() => {
-                    metazone.change_notes(zone, remove, add);
+                Part::Annotations { zone, remove, add } if self.state.is_new(zone) && add.is_empty() => {
+                    metazone.change_annotations(zone, remove, add);
                     entries
                         .apply(&self.state.leftover_rules(zone, remove, self.dry_run))
                         .map_err(CommandError::Decision)
                 }
-                Part::Notes { zone, remove, add } => {
-                    metazone.change_notes(zone, remove, add);
+                Part::Annotations { zone, remove, add } => {
+                    metazone.change_annotations(zone, remove, add);
                     self.results.push(PartResult { zone: metazone_name(), changed: true, detail: Detail::default() });
                     Ok(())
                 }

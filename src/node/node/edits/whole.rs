@@ -154,7 +154,7 @@ impl NodeState {
             return Ok(None);
         }
         let (zone, by) = (content.origin(), self.author(source));
-        // The transaction that added the row has removed them, or has restored the notes.
+        // The transaction that added the row has removed them, or has restored the annotations.
         let leftovers = if self.tables().has_key(&row) { Vec::new() } else { self.remove_leftovers(zone, &by.source)? };
         let replacement = self.replica.stage_replace(content, from, leftovers, by);
         let Replacement { staged, same_serial } = replacement.map_err(|error| refusal(error, zone))?;

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use grapevine_configuration::system_tables::{LEVEL, LOWEST_LEVEL};
 use grapevine_dns::codec::PROTOCOL;
-use grapevine_replication::{Facts, NoteKind, metazone_notes};
+use grapevine_replication::{Facts, SharedFactKind, shared_facts};
 
 use super::world::{World, ZONE, a, name};
 use super::*;
@@ -104,7 +104,8 @@ fn a_starting_node_replaces_the_records_of_a_legacy_alias_by_an_observation() {
         RecordKey { owner: name(owner), rtype: RecordType::ALIAS, rdata: Rdata::new(name("cdn.test.").as_wire()) };
     world.edit(0, &[alias, a(owner, 1), a("www.corp.example.", 1)].map(Change::AddDefault)).expect("an edit");
     let add = vec![format!("{ZONE} {owner} cdn.test. answers 192.0.2.1 192.0.2.2")];
-    world.tell(0, Event::Command { ticket: Ticket(1), command: Command::notes(NoteKind::Alias, Vec::new(), add) });
+    world
+        .tell(0, Event::Command { ticket: Ticket(1), command: Command::facts(SharedFactKind::Alias, Vec::new(), add) });
     world.restart(0, world.disks[0].clone());
     world.settle();
     let served = world.nodes[0].served();
@@ -113,5 +114,5 @@ fn a_starting_node_replaces_the_records_of_a_legacy_alias_by_an_observation() {
         Vec::from_iter(observations.iter().flat_map(|it| &it.addresses).map(ToString::to_string)),
         ["192.0.2.1"]
     );
-    assert_eq!((world.records(0).len(), metazone_notes(&served, NoteKind::Alias)), (1, Vec::new()));
+    assert_eq!((world.records(0).len(), shared_facts(&served, SharedFactKind::Alias)), (1, Vec::new()));
 }

@@ -42,8 +42,12 @@ pub(super) fn hostile(planted: &Planted, scope: &str, (method, route): (&str, &s
             let aliases = format!(
                 "to-catalog CNAME person.ext.{METAZONE}\nto-policy CNAME kids.rpz-group.rpz.\nflattened ALIAS nas.lan.rpz."
             );
-            let removals =
-                [(METAZONE, "person.ext"), (METAZONE, "token.ext"), ("rpz", "kids.rpz-group"), ("rpz", "paid.rpz-list")];
+            let removals = [
+                (METAZONE, "person.ext"),
+                (METAZONE, "token.ext"),
+                ("rpz", "kids.rpz-group"),
+                ("rpz", "paid.rpz-list"),
+            ];
             let removals =
                 removals.map(|(zone, name)| at(zone, json!({"verb": "delete", "lines": name, "dry_run": true})));
             let lines = list_lines().map(|lines| at("rpz", json!({"verb": "add", "lines": lines})));

@@ -1,19 +1,19 @@
-//! Notes about zone files are stored together with the edits from these files, or not at all.
+//! Baselines of zone files are stored together with the edits from these files, or not at all.
 
 use std::assert_matches;
 use std::sync::Arc;
 
 use grapevine_dns::zone::{Change, Record};
 use grapevine_membership::report::WriteFailure;
-use grapevine_replication::{EditOrigin, EditSource, FileNote, Write};
+use grapevine_replication::{EditOrigin, EditSource, FileBaseline, Write};
 
-use super::FileNotes;
+use super::FileBaselines;
 use crate::node::edits::Waiter;
 use crate::node::tests::world::{World, ZONE, a, name};
 use crate::node::{Command, CommandError, Edit, Event, Ticket};
 
-fn note(text: &str) -> FileNote {
-    FileNote { zone: name(ZONE), note: Some(Arc::from(text.as_bytes())) }
+fn baseline(text: &str) -> FileBaseline {
+    FileBaseline { zone: name(ZONE), baseline: Some(Arc::from(text.as_bytes())) }
 }
 
 /// An edit from a file that adds an address.
@@ -21,12 +21,12 @@ fn save(last: u8, text: &str) -> Command {
     let key = a("www.corp.example.", last);
     let changes = vec![Change::Add(Record { owner: key.owner, rtype: key.rtype, ttl: 60, rdata: key.rdata })];
     let edit = Edit { zone: name(ZONE), changes, serial: None, source: EditSource::new(EditOrigin::File) };
-    Command::FromFile { command: Box::new(Command::Edit(edit)), note: note(text) }
+    Command::FromFile { command: Box::new(Command::Edit(edit)), baseline: baseline(text) }
 }
 
 fn on_disk(world: &World) -> Option<String> {
-    let notes = world.disks[0].read().file_notes;
-    notes.first().and_then(|note| Some(String::from_utf8_lossy(note.note.as_ref()?).into_owned()))
+    let baselines = world.disks[0].read().file_baselines;
+    baselines.first().and_then(|baseline| Some(String::from_utf8_lossy(baseline.baseline.as_ref()?).into_owned()))
 }
 
 /// Answers the oldest pending write.
@@ -40,23 +40,23 @@ fn answer(world: &mut World, kept: bool, result: Result<(), WriteFailure>) -> Ve
 }
 
 #[test]
-fn a_note_is_written_with_the_edit_that_it_comes_with() {
+fn a_baseline_is_written_with_the_edit_that_it_comes_with() {
     let mut world = World::new(1);
     world.hung.insert(0, Vec::new());
     world.tell(0, Event::Command { ticket: Ticket(1), command: save(1, "first") });
     let writes = answer(&mut world, true, Ok(()));
-    assert_matches!(writes[..], [Write::Journal { .. }, Write::FileNote(_)], "{writes:?}");
+    assert_matches!(writes[..], [Write::Journal { .. }, Write::FileBaseline(_)], "{writes:?}");
     assert!(world.done[&Ticket(1)].is_ok());
     assert_eq!(on_disk(&world).as_deref(), Some("first"));
 }
 
 #[test]
-fn a_note_is_on_disk_before_a_command_is_answered_that_changes_nothing() {
+fn a_baseline_is_on_disk_before_a_command_is_answered_that_changes_nothing() {
     let mut world = World::new(1);
     world.tell(0, Event::Command { ticket: Ticket(1), command: save(1, "first") });
     world.pass(50);
     world.hung.insert(0, Vec::new());
-    for (ticket, command) in [(2, save(1, "second")), (3, Command::Note(note("third")))] {
+    for (ticket, command) in [(2, save(1, "second")), (3, Command::Baseline(baseline("third")))] {
         world.tell(0, Event::Command { ticket: Ticket(ticket), command });
         world.pass(50);
         assert!(!world.done.contains_key(&Ticket(ticket)));
@@ -67,14 +67,14 @@ fn a_note_is_on_disk_before_a_command_is_answered_that_changes_nothing() {
 }
 
 #[test]
-fn the_note_of_a_refused_command_is_not_stored() {
+fn the_baseline_of_a_refused_command_is_not_stored() {
     let mut world = World::new(1);
     world.tell(0, Event::Command { ticket: Ticket(1), command: save(1, "first") });
     world.pass(50);
     let Command::FromFile { command, .. } = save(2, "") else { unreachable!("made by save") };
     let Command::Edit(edit) = *command else { unreachable!("made by save") };
     let elsewhere = Command::Edit(Edit { zone: name("other.example."), ..edit });
-    let refused = Command::FromFile { command: Box::new(elsewhere), note: note("second") };
+    let refused = Command::FromFile { command: Box::new(elsewhere), baseline: baseline("second") };
     world.tell(0, Event::Command { ticket: Ticket(2), command: refused });
     world.pass(50);
     assert_matches!(world.done[&Ticket(2)], Err(CommandError::NoSuchZone(_)));
@@ -82,7 +82,7 @@ fn the_note_of_a_refused_command_is_not_stored() {
 }
 
 #[test]
-fn a_note_that_a_failing_disk_kept_is_put_back() {
+fn a_baseline_that_a_failing_disk_kept_is_put_back() {
     let mut world = World::new(1);
     world.tell(0, Event::Command { ticket: Ticket(1), command: save(1, "first") });
     world.pass(50);
@@ -102,18 +102,18 @@ fn a_note_that_a_failing_disk_kept_is_put_back() {
 }
 
 #[test]
-fn putting_a_note_back_does_not_undo_a_later_one() {
-    let mut notes = FileNotes::new(&[note("stored")]);
+fn putting_a_baseline_back_does_not_undo_a_later_one() {
+    let mut baselines = FileBaselines::new(&[baseline("stored")]);
     let waiters = |ticket| vec![Waiter { ticket: Some(Ticket(ticket)), zone: name(ZONE), changed: false }];
     for (ticket, text) in [(1, "first"), (2, "second")] {
-        notes.hold(Ticket(ticket), note(text));
-        assert!(notes.are_brought_by(&waiters(ticket)));
-        assert_eq!(notes.stage(&waiters(ticket)).len(), 1);
+        baselines.hold(Ticket(ticket), baseline(text));
+        assert!(baselines.are_brought_by(&waiters(ticket)));
+        assert_eq!(baselines.stage(&waiters(ticket)).len(), 1);
     }
     let put_back = |writes: Vec<Write>| match &writes[..] {
-        [Write::FileNote(note)] => note.clone(),
+        [Write::FileBaseline(baseline)] => baseline.clone(),
         other => panic!("{other:?}"),
     };
-    assert_eq!(put_back(notes.undo(&waiters(1))), note("second"), "it is on its way to disk");
-    assert_eq!(put_back(notes.undo(&waiters(2))), note("stored"));
+    assert_eq!(put_back(baselines.undo(&waiters(1))), baseline("second"), "it is on its way to disk");
+    assert_eq!(put_back(baselines.undo(&waiters(2))), baseline("stored"));
 }

@@ -1,4 +1,4 @@
-//! Notes about a zone file that survive restarts. They are stored in the same write as the edit from the file, so a
+//! The baseline of a zone file: the text that the node accepted last. It is stored in the same write as the edit from the file, so a
 //! crash neither loses a save nor applies it twice.
 
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use grapevine_dns::codec::{self, DecodeError};
 use grapevine_dns::master::Marker;
 use grapevine_dns::zone::{DeltaRecorder, Name, Zone, ZoneDelta};
-use grapevine_replication::FileNote;
+use grapevine_replication::FileBaseline;
 use serde::{Deserialize, Serialize};
 
 use super::TextHash;
@@ -20,9 +20,9 @@ const MAX_SAVE_BYTES: usize = 64 << 20;
 /// More changed records never fit.
 pub(super) const MAX_SAVE_RECORDS: usize = MAX_SAVE_BYTES / 50;
 
-/// The notes about a file.
+/// The baseline of a file.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Note {
+pub(super) struct Baseline {
     /// The text that was accepted last.
     pub(super) text: TextHash,
     /// Its marker: serial and version.
@@ -41,19 +41,19 @@ struct Save {
     way: ZoneDelta,
 }
 
-impl Note {
-    /// Reads a note. `None` if there is none.
-    pub(super) fn read(note: &FileNote) -> Option<Result<Note, DecodeError>> {
-        note.note.as_deref().map(codec::decode_own)
+impl Baseline {
+    /// Reads a baseline. `None` if there is none.
+    pub(super) fn read(baseline: &FileBaseline) -> Option<Result<Baseline, DecodeError>> {
+        baseline.baseline.as_deref().map(codec::decode_own)
     }
 
-    /// The note in the form that is stored.
-    pub(super) fn to_file_note(&self, zone: &Name) -> FileNote {
-        FileNote { zone: zone.clone(), note: Some(Arc::from(codec::encode(self))) }
+    /// The baseline in the form that is stored.
+    pub(super) fn to_file_baseline(&self, zone: &Name) -> FileBaseline {
+        FileBaseline { zone: zone.clone(), baseline: Some(Arc::from(codec::encode(self))) }
     }
 
-    /// The note after a text was accepted that was made from `version`.
-    pub(super) fn after(&self, text: &super::Text, version: Option<&Zone>) -> Note {
+    /// The baseline after a text was accepted that was made from `version`.
+    pub(super) fn after(&self, text: &super::Text, version: Option<&Zone>) -> Baseline {
         let marker = text.marker.map(parts);
         let mut saves = self.saves.clone();
         if let (Some(marker), Some(version)) = (text.marker, version) {
@@ -65,14 +65,14 @@ impl Note {
             saves.extend(way.map(|way| Save { marker, way }));
             saves.drain(..saves.len().saturating_sub(MAX_SAVES));
         }
-        Note { text: text.hash, marker, base: None, saves }
+        Baseline { text: text.hash, marker, base: None, saves }
     }
 
-    /// The note after a text was accepted whose changes are too many to be remembered.
-    pub(super) fn after_large_save(&self, text: &super::Text) -> Note {
-        let mut note = self.after(text, None);
-        note.saves.retain(|save| text.marker.is_none_or(|marker| marker.copy_id() != save.marker.1));
-        note
+    /// The baseline after a text was accepted whose changes are too many to be remembered.
+    pub(super) fn after_large_save(&self, text: &super::Text) -> Baseline {
+        let mut baseline = self.after(text, None);
+        baseline.saves.retain(|save| text.marker.is_none_or(|marker| marker.copy_id() != save.marker.1));
+        baseline
     }
 
     /// Whether the last accepted text had this marker, and its changes are not remembered.
@@ -80,9 +80,9 @@ impl Note {
         self.marker() == Some(marker) && self.saves.iter().all(|save| save.marker.1 != marker.copy_id())
     }
 
-    /// The note after a text without a marker was accepted, while the version with the marker `served` was served.
-    pub(super) fn after_deployment(&self, text: &super::Text, served: Option<Marker>) -> Note {
-        Note { base: served.map(parts), ..self.after(text, None) }
+    /// The baseline after a text without a marker was accepted, while the version with the marker `served` was served.
+    pub(super) fn after_deployment(&self, text: &super::Text, served: Option<Marker>) -> Baseline {
+        Baseline { base: served.map(parts), ..self.after(text, None) }
     }
 
     /// The last text that was saved with a marker, given the version that the marker names.
@@ -109,9 +109,9 @@ impl Note {
     }
 }
 
-/// The note about a file after this text was accepted.
-pub fn accepted_note(zone: &Name, text: TextHash, marker: Option<Marker>) -> FileNote {
-    Note { text, marker: marker.map(parts), ..Note::default() }.to_file_note(zone)
+/// The baseline of a file after this text was accepted.
+pub fn accepted_baseline(zone: &Name, text: TextHash, marker: Option<Marker>) -> FileBaseline {
+    Baseline { text, marker: marker.map(parts), ..Baseline::default() }.to_file_baseline(zone)
 }
 
 fn parts(marker: Marker) -> (u32, [u8; 8]) {
@@ -126,17 +126,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_golden_note_about_a_file() {
+    fn the_golden_baseline_about_a_file() {
         let mut golden = Golden::stored("notes");
         let root = Rdata::new([0].as_slice());
         let (mname, rname) = (root.clone(), root);
         let soa = Soa { ttl: 60, mname, rname, serial: 1, refresh: 2, retry: 3, expire: 4, minimum: 5 };
         let way = ZoneDelta { before: soa.clone(), after: soa, removed: Vec::new(), added: Vec::new() };
         let save = Save { marker: (2_026_010_100, [7; 8]), way };
-        let note =
-            Note { text: [9; 32], marker: Some(save.marker), base: Some((1, [8; 8])), saves: vec![save.clone()] };
+        let baseline =
+            Baseline { text: [9; 32], marker: Some(save.marker), base: Some((1, [8; 8])), saves: vec![save.clone()] };
         golden.value("Save", &save);
-        golden.value("Note", &note);
+        golden.value("Baseline", &baseline);
         golden.check();
     }
 }
