@@ -44,7 +44,6 @@ mod refusal;
 mod subject;
 #[cfg(test)]
 mod tests;
-mod undo;
 mod zone_rules;
 
 pub use change::{BlockingChange, ChangeOutcome, CheckedChange, GroupClients, RuleScope};

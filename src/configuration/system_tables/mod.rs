@@ -3,9 +3,7 @@
 mod cluster_level;
 mod deleted_zone;
 mod irreversible;
-mod levels;
 
-pub use cluster_level::ClusterLevel;
+pub use cluster_level::{CONVERSION_LEVEL, ClusterLevel, DIGEST_LEVEL, LEVEL, LOWEST_LEVEL};
 pub use deleted_zone::{DeletedZone, Deletion, Recreation};
 pub use irreversible::Irreversible;
-pub use levels::{CONVERSION_LEVEL, DIGEST_LEVEL, LEVEL, LOWEST_LEVEL};

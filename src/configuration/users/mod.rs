@@ -4,12 +4,10 @@ mod failed_logins;
 mod token;
 mod token_scope;
 mod user;
-mod user_name;
 mod user_scope;
 
 pub use failed_logins::{FailedLogins, WrongPasswords};
 pub use token::Token;
 pub use token_scope::{RecordsScope, ScopeError, TokenScope};
-pub use user::User;
-pub use user_name::InvalidUserName;
+pub use user::{InvalidUserName, User};
 pub use user_scope::UserScope;

@@ -4,7 +4,6 @@ use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::user_name::{InvalidUserName, MAX_NAME};
 use super::user_scope::UserScope;
 use crate::tables::{Field, InvalidRow, Kind, Role};
 
@@ -75,3 +74,11 @@ fn intersection(one: &Value, other: &Value) -> Option<Value> {
     let [one, other] = [one, other].map(|scope| UserScope::deserialize(scope).ok());
     Some(one?.intersection(other?).to_string().into())
 }
+
+/// The most bytes of a name.
+const MAX_NAME: usize = 63;
+
+/// A name that no user can have.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{0:?} is not a valid user name: it may have up to {MAX_NAME} bytes of letters, digits, `.`, `-`, `_` and `@`")]
+pub struct InvalidUserName(String);

@@ -2,12 +2,10 @@
 
 mod encoding;
 mod pasted_name;
-mod plural;
+mod phrases;
 mod shell_words;
-mod span;
 
 pub use encoding::{decoded, into_text, is_utf16, text_of};
 pub use pasted_name::{QueryNameError, asked_name, expression_within, name_within};
-pub use plural::{and_more, capitalised, plural};
+pub use phrases::{and_more, capitalised, plural, span};
 pub use shell_words::{shell_word, shell_words};
-pub use span::span;

@@ -29,7 +29,6 @@ mod digest;
 mod golden;
 mod labels;
 mod lua;
-mod metazone_name;
 mod name;
 mod name_entry;
 mod name_hash;
@@ -68,11 +67,10 @@ pub use delta::{DeltaMismatch, DeltaRecorder, ZoneDelta};
 pub use difference::{is_cut_short, records_lost};
 pub use labels::{Labels, label_at};
 pub use lua::lua_warning;
-pub use metazone_name::metazone_name;
 pub(crate) use name::unescape;
 pub use name::{
-    MAX_LABEL, MAX_NAME, Name, NameError, NameHasher, NameMap, canonical_cmp, is_wire_at_or_below, skip_name,
-    wire_name_len, wire_parent,
+    MAX_LABEL, MAX_NAME, Name, NameError, NameHasher, NameMap, canonical_cmp, is_wire_at_or_below, metazone_name,
+    skip_name, wire_name_len, wire_parent,
 };
 pub use name_entry::{Block, NameEntry, Rrsets, in_order};
 pub use name_hash::NameHash;

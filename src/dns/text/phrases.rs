@@ -1,4 +1,20 @@
-//! Formats durations for users.
+//! Counts, durations and capitals in messages for users.
+
+/// A number with its noun.
+pub fn plural(count: usize, noun: &str) -> String {
+    if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
+}
+
+/// The end of a list of which this many items are omitted.
+pub fn and_more(count: usize) -> String {
+    if count == 0 { String::new() } else { format!(" and {count} more") }
+}
+
+/// A text with its first letter in upper case.
+pub fn capitalised(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
+}
 
 /// `3m 12s`: the two largest units.
 pub fn span(seconds: u64) -> String {
