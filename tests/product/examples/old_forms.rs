@@ -239,6 +239,10 @@ fn the_result_of_an_edit_decides_whether_it_writes_a_local_name() {
 /// The second node runs the `late` commands in a partition, and is removed. The first runs `early` before it converts the records,
 /// and `converted` after that. Then the second returns.
 fn after_return(late: &str, early: &str, converted: &str) -> Cluster {
+    after_return_from(|removed| drop(removed.run_all(late)), early, converted)
+}
+
+fn after_return_from(late: impl Fn(&Node), early: &str, converted: &str) -> Cluster {
     let cluster = Cluster::start_each(2, |_| forwarding());
     let ([node, removed], third) = (&cluster.nodes[..], cluster.scene.world.add_node("third", &forwarding())) else {
         unreachable!("there are two")
@@ -251,7 +255,7 @@ fn after_return(late: &str, early: &str, converted: &str) -> Cluster {
     node.save_zone("imported", &format!("{HEAD}gone.lan A 192.0.2.1\nnas.lan A 192.0.2.2\nnas.lan A 192.0.2.3\n"));
     until("the zones", || removed.serial("rpz").is_some() && removed.serial("imported").is_some());
     removed.isolate();
-    removed.run_all(late);
+    late(removed);
     removed.kill();
     node.run_all(early);
     for member in ["third", &removed.name] {
@@ -302,22 +306,33 @@ fn a_row_that_both_sides_have_moved_keeps_its_clients() {
 }
 
 #[test]
-fn the_removal_by_a_removed_node_can_be_undone_on_both_nodes() {
-    let removals = [("rpz tablet.rpz-device", "device", "tablet"), ("imported gone.lan", "local-record", "gone.lan")];
-    for ((records, table, name), at) in removals.into_iter().flat_map(|removal| [(removal, 0), (removal, 1)]) {
-        let cluster = after_return(&format!("record remove {records} --yes"), "status", "status");
-        let (node, changes) = (&cluster.nodes[at], cluster.nodes[1].get("/v1/changes"));
-        let has_row = || node.get(&format!("/v1/tables/{table}")).to_string().contains(name);
-        assert!(!has_row());
-        let is_removal = |it: &&serde_json::Value| it["changes"].to_string().contains(&format!("\"-{name}"));
-        let edit = changes.as_array().expect("a list").iter().rfind(is_removal).expect("the edit");
-        let undone = node.ctl(&["undo", "--id", &word(&edit["id"])]);
-        if !undone.is_ok() {
-            let said = undone.said();
-            node.run(said.split('`').nth(1).and_then(|it| it.strip_prefix("grapevine ")).expect(&said));
+fn the_removal_by_a_removed_node_is_undone_with_the_rest_of_its_edit_on_both_nodes() {
+    for (zone, table, name) in [("rpz", "device", "tablet"), ("imported", "local-record", "gone.lan")] {
+        let save = |node: &Node| {
+            until("the file", || node.file(zone).exists());
+            let text = node.read_file(zone);
+            let kept = text.split_inclusive('\n').filter(|line| !line.starts_with(name));
+            node.save_zone(zone, &(String::from_iter(kept) + "late.example CNAME .\n"));
+            until("the edit", || node.run(&format!("zone show {zone}")).contains("late.example"));
+        };
+        for (at, restores_row_first) in [(0, false), (0, true), (1, false), (1, true)] {
+            let cluster = after_return_from(save, "status", "status");
+            let (node, changes) = (&cluster.nodes[at], cluster.nodes[1].get("/v1/changes"));
+            let state = || {
+                let has_row = node.get(&format!("/v1/tables/{table}")).to_string().contains(name);
+                (has_row, node.run(&format!("zone show {zone}")).contains("late.example"))
+            };
+            assert_eq!(state(), (false, true));
+            let changes = changes.as_array().expect("a list");
+            if restores_row_first {
+                node.run(&format!("undo --id {}", word(&changes[0]["id"])));
+                assert_eq!(state(), (true, true));
+            }
+            let edit = changes.iter().rfind(|it| it["changes"].to_string().contains("late.example")).expect("the edit");
+            node.run(&format!("undo --id {}", word(&edit["id"])));
+            cluster.scene.world.run_for(std::time::Duration::from_secs(30));
+            assert_eq!(state(), (true, false), "{zone} on node {at}");
         }
-        cluster.scene.world.run_for(std::time::Duration::from_secs(30));
-        assert!(has_row(), "{}", undone.said());
     }
 }
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use grapevine_configuration::cluster_state::{ClusterSnapshot, ZoneKind};
 use grapevine_configuration::member_zones::all_secondary_zones;
+use grapevine_configuration::migration::{is_screened, late_removal_set};
 use grapevine_configuration::policy::policy_zone;
 use grapevine_configuration::registry::TABLES;
 use grapevine_configuration::secondary::{CatalogZone, member_owner};
@@ -207,6 +208,23 @@ impl HistoryFeature {
         let is_followed_by_gap = self.cluster.search_history(None, None, visit).await? == Some(true);
         let entries = entries.into_iter().map(|(_, entry)| entry).collect();
         Ok(RecordedChange { entries, is_followed_by_gap, ..change })
+    }
+
+    /// The entries that have applied an edit to the rows, if the edit was concurrent with the move of its records.
+    pub(super) async fn late_removals_of(&self, entry: &HistoryEntry) -> Result<Vec<HistoryEntry>, ApiError> {
+        let made = entry.cause.made().filter(|_| is_screened(&entry.zone));
+        let Some(prefix) = made.map(|made| late_removal_set(&entry.zone, made.dot)) else { return Ok(Vec::new()) };
+        let mut found = Vec::new();
+        let visit = |_, later: HistoryEntry| {
+            if later.is_configuration() && later.cause.made()?.source.set().is_some_and(|set| set.starts_with(&prefix))
+            {
+                found.insert(0, later);
+                return None;
+            }
+            (later.cause == entry.cause).then_some(())
+        };
+        self.cluster.search_history(None, None, visit).await?;
+        Ok(found)
     }
 
     /// Answers [`OutlineChange`]. The other member treats an error like an unknown change.

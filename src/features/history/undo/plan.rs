@@ -7,9 +7,7 @@ use std::sync::Arc;
 use grapevine_configuration::blocking::{ClientGroup, device_rules, is_generated};
 use grapevine_configuration::cluster_state::is_disposable;
 use grapevine_configuration::local::LocalRecord;
-use grapevine_configuration::migration::{
-    PolicyRecord, converted_name, has_locked_url, is_screened, late_removal_set, moved_rows,
-};
+use grapevine_configuration::migration::{PolicyRecord, converted_name, has_locked_url, moved_rows};
 use grapevine_configuration::policy::{Group, Subscription, group_origin, list_origin, policy_zone};
 use grapevine_configuration::registry::TABLES;
 use grapevine_configuration::settings::ClusterSetting;
@@ -227,11 +225,6 @@ impl Planner<'_> {
         if is_deployment {
             self.plan.warnings.extend(self.adopted_records(entry).await?);
         }
-        if let Some(id) = self.late_removal(entry).await? {
-            return Err(not_undone(format_args!(
-                "the records had become rows, so another change has removed those; `grapevine undo --id {id}` restores them"
-            )));
-        }
         let [before, after_it] = self.versions(zone, [before, after]).await?;
         let zones = Arc::clone(&self.shared.cluster.zones.load());
         let tables = zones.state().tables();
@@ -280,17 +273,6 @@ impl Planner<'_> {
         let terms = EditTerms { is_declaring, reverts: Some(time), ..self.shared.terms_of_undo(zone, &changes) };
         self.plan.parts.push(Part::Records { zone: zone.clone(), changes, serial: None, terms });
         Ok(())
-    }
-
-    /// The change that has applied an edit to the rows, if the edit was concurrent with the move of its records.
-    async fn late_removal(&self, entry: &HistoryEntry) -> Result<Option<String>, ApiError> {
-        let made = entry.cause.made().filter(|_| is_screened(&entry.zone));
-        let Some(set) = made.map(|made| late_removal_set(&entry.zone, made.dot)) else { return Ok(None) };
-        let visit = |_, later: HistoryEntry| match later.cause.made()?.source.set() {
-            Some(id) if id.starts_with(&set) => Some(later.change_id()),
-            _ => (later.cause == entry.cause).then_some(None),
-        };
-        Ok(self.shared.cluster.search_history(None, None, visit).await?.flatten())
     }
 
     /// Refuses to restore a URL that the cluster cannot decrypt, or to break later changes of blocking. Deletes the rules of the

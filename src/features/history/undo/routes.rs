@@ -82,7 +82,12 @@ impl HistoryFeature {
             self.check_is_newest(&change).await?;
         }
         let unverified = self.complete(&mut change).await?;
-        // A fetched change can have further parts.
+        let descriptions = change.descriptions();
+        for index in 0..change.entries.len() {
+            let removals = self.late_removals_of(&change.entries[index]).await?;
+            change.entries.extend(removals);
+        }
+        // The change can have further parts now.
         check_access(self, caller, &change)?;
         if let [HistoryEntry { zone, after: Some(serial), at_ms, .. }] = &change.entries[..]
             && change.made.source.kind.is_dnssec()
@@ -100,7 +105,6 @@ impl HistoryFeature {
                 UndoneChange { id: change.id, note: ChangeKind::Dnssec.undo_note(&description), description, result },
             ));
         }
-        let descriptions = change.descriptions();
         let description = change.description(&descriptions);
         let note = change.made.source.kind.undo_note(&description);
         let settings_guard = self.settings.lock.lock().await;
