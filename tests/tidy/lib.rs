@@ -39,7 +39,7 @@ const IMPURE: &[(&[&str], &str)] = &[
     (&["UdpSocket", "TcpStream", "TcpListener", "UnixStream", "UnixListener"], "it has no sockets: return an effect"),
     (&["std::fs", "std::env"], "it has no files and no environment: take the bytes or the value as an argument"),
     (&["std::thread"], "it has no threads: the caller decides what runs where"),
-    (&["Instant", "SystemTime"], "it has no clock: take `Now` as an argument"),
+    (&["Instant", "SystemTime", "Time48::now"], "it has no clock: take `Now` as an argument"),
     (&["rand::rng", "rand::random", "OsRng", "SysRng"], "it has no global randomness: take a seeded generator"),
 ];
 

@@ -100,8 +100,8 @@ impl Access {
     }
 
     /// A message of this node, signed with a key. `None` if there is no such key.
-    pub fn sign(&self, key: &Name, message: &[u8]) -> Option<Vec<u8>> {
-        sign_request(self.keys.get(key)?, message)
+    pub fn sign(&self, key: &Name, message: &[u8], now_s: u64) -> Option<Vec<u8>> {
+        sign_request(self.keys.get(key)?, message, now_s)
     }
 
     /// The only client of a catalog zone that is meant for one key: the key has its name, and a rule covers it.

@@ -107,11 +107,11 @@ impl ResponseSigner {
     }
 }
 
-/// A request, signed now.
-pub(crate) fn sign_request(key: &Arc<Key>, message: &[u8]) -> Option<Vec<u8>> {
+/// A request, signed at a time in seconds since 1970.
+pub(crate) fn sign_request(key: &Arc<Key>, message: &[u8], now_s: u64) -> Option<Vec<u8>> {
     let mut message = message.to_vec();
     let mut builder = FinishedMessage::builder(&mut message)?;
-    ClientTransaction::request(Arc::clone(key), &mut builder, Time48::now()).ok()?;
+    ClientTransaction::request(Arc::clone(key), &mut builder, Time48::from_u64(now_s)).ok()?;
     Some(message)
 }
 

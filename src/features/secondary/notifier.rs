@@ -13,7 +13,7 @@ use grapevine_configuration::secondary::{Notifications, NotifyMode, Recipient, S
 use grapevine_control::cluster::{Parts, ServedZones};
 use grapevine_dns::zone::{Name, ZoneSet, serial_gt};
 use grapevine_io::audit::AuditJournal;
-use grapevine_io::host::random;
+use grapevine_io::host::{random, unix_time};
 use grapevine_io::metrics::Metrics;
 use grapevine_io::pace::pause_after;
 use grapevine_io::ports::{Published, StatusHandle};
@@ -280,7 +280,7 @@ impl Notifier {
         let message = match &recipient.key {
             // `status` reports a missing key.
             Some(key) => {
-                let signed = self.served.load().state().decisions().access().sign(key, &message);
+                let signed = self.served.load().state().decisions().access().sign(key, &message, unix_time().as_secs());
                 if signed.is_some() {
                     self.audit.used(CredentialKind::Key, &key.to_string(), recipient.secondary.ip());
                 }
