@@ -1,6 +1,6 @@
 //! A store in memory without faults. Each write has the same effect as in the real store.
 //!
-//! The simulation, the oracles of fuzzing and the tests of the node include this file.
+//! The simulation, the oracles of fuzzing and the tests of the node use it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -98,7 +98,7 @@ impl Kept {
         HistoryPage { entries, more: older.next().is_some() }
     }
 
-    /// What a node would read at its start.
+    /// The state that a node reads at its start.
     pub fn read(&self) -> StoredState {
         let zones = self.zones.iter().map(|(incarnation, zone)| SavedZone {
             incarnation: *incarnation,

@@ -4,7 +4,7 @@ use std::fmt::Debug;
 
 use grapevine_dns::zone::Record;
 
-/// What the history needs to know about the rows in the metazone. Owners are in wire form.
+/// Classifies and counts the rows in the metazone, for the history. Owners are in wire form.
 pub trait MetazoneRows: Debug + Sync {
     /// Whether the history has the changes at a name.
     fn is_logged(&self, owner: &[u8]) -> bool;
@@ -15,6 +15,7 @@ pub trait MetazoneRows: Debug + Sync {
 }
 
 /// A metazone without rows, which only lists zones.
+#[cfg(any(test, feature = "testing"))]
 impl MetazoneRows for () {
     fn is_logged(&self, _: &[u8]) -> bool {
         false

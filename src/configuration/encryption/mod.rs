@@ -10,4 +10,5 @@ pub use key_change::{KeyChange, KeyStep, KeyText};
 pub use redacted_url::{shown_url, without_secrets};
 pub use sealed_url::LockedUrl;
 pub use sealer::KeySealer;
+pub(crate) use secret_url::HIDDEN_IN_RECORDS;
 pub use secret_url::{HIDDEN, SEAL_MARK, is_sealed_url, without_credentials};

@@ -43,28 +43,40 @@ pub fn late_removals(
     let may_be_move = |batch: &Batch| batch.source.is_atomic() && oldest.is_none_or(|oldest| batch.hlc < oldest);
     edits.reverse();
     moves.iter().filter(|moved| !moved.removes.is_empty()).find_map(|moved| {
-        let unseen = Vec::from_iter(edits.iter().filter(|edit| !moved.deps.contains(edit.dot)));
+        let unseen = Vec::from_iter(edits.iter().copied().filter(|edit| !moved.deps.contains(edit.dot)));
         let is_late = |edit: &Batch| edit.is_concurrent_with(moved) && !may_be_move(edit);
-        if !unseen.iter().any(|edit| is_late(edit)) {
-            return None;
-        }
-        let records = BTreeSet::from_iter(moved.removes.iter().map(|(key, _)| key));
-        let mut left = records.clone();
-        for edit in &unseen {
-            edit.removes.iter().filter(|_| is_late(edit)).for_each(|(key, _)| _ = left.remove(key));
-            left.extend(&edit.adds);
-        }
-        unseen.iter().filter(|edit| is_late(edit)).find_map(|edit| {
-            let removed =
-                edit.removes.iter().map(|(key, _)| key).filter(|key| records.contains(key) && !left.contains(key));
-            let changes = match moved.zone == policy_zone() {
-                true => of_policy(removed, [&records, &left], tables),
-                false => of_local_names(removed, rows_of(moved).map_or(&[], |rows| &rows.adds), tables),
-            };
-            let request = Some(ClientRequest::of_set(&late_removal_set(&edit.zone, edit.dot), wall_ms));
-            let source = EditSource { who: edit.source.who.clone(), request, ..EditSource::new(EditOrigin::Api) };
-            (!changes.is_empty()).then_some((changes, source))
-        })
+        let (edit, changes) =
+            first_removal(moved, || rows_of(moved).map_or(&[][..], |it| &it.adds), &unseen, is_late, tables)?;
+        let request = Some(ClientRequest::of_set(&late_removal_set(&edit.zone, edit.dot), wall_ms));
+        Some((changes, EditSource { who: edit.source.who.clone(), request, ..EditSource::new(EditOrigin::Api) }))
+    })
+}
+
+/// The first late edit whose removals still have to be applied to the rows of a move, and the changes of those rows. The move
+/// has added the `cells`, and has not seen the `edits`.
+fn first_removal<'b>(
+    moved: &Batch,
+    cells: impl Fn() -> &'b [RecordKey],
+    edits: &[&'b Batch],
+    is_late: impl Fn(&Batch) -> bool,
+    tables: &Tables,
+) -> Option<(&'b Batch, Vec<RowChange>)> {
+    let mut late = edits.iter().copied().filter(|edit| is_late(edit)).peekable();
+    late.peek()?;
+    let records = BTreeSet::from_iter(moved.removes.iter().map(|(key, _)| key));
+    let mut left = records.clone();
+    for edit in edits {
+        edit.removes.iter().filter(|_| is_late(edit)).for_each(|(key, _)| _ = left.remove(key));
+        left.extend(&edit.adds);
+    }
+    late.find_map(|edit| {
+        let removed =
+            edit.removes.iter().map(|(key, _)| key).filter(|key| records.contains(key) && !left.contains(key));
+        let changes = match moved.zone == policy_zone() {
+            true => of_policy(removed, [&records, &left], tables),
+            false => of_local_names(removed, cells(), tables),
+        };
+        (!changes.is_empty()).then_some((edit, changes))
     })
 }
 

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use grapevine_answering::answer::PolicyEffect;
 use grapevine_configuration::blocking::{
-    BlockingChange, ClientGroup, DeviceRule, ListPurpose, PolicyZone, RuleScope, Subject, is_generated, rule_count,
+    BlockingChange, ClientGroup, DeviceRule, ListPurpose, PASSTHRU, PolicyZone, RuleScope, Subject, is_generated,
+    rule_count,
 };
 use grapevine_configuration::cluster_state::{ClusterSnapshot, EntryChange, ZoneKind};
 use grapevine_configuration::local::{LocalRecord, LocalSettings};
@@ -218,11 +219,12 @@ pub(super) fn of_local_names(Effect { parts, before, zones, edits, .. }: &Effect
     WarningCode::Overridden.about(&policy_zone(), texts).into_iter().map(Diagnostic::restricted).collect()
 }
 
-/// The names that new records of the zones `rpz` and `imported` block.
+/// The names that new records of the zones `rpz` and `imported` block. They can be below a local wildcard, where
+/// `blocked_among` does not look.
 fn added_rules(edit: &ZoneEffect<'_>) -> Vec<Name> {
     let origin = edit.zone.origin();
     let added = if is_screened(origin) { edit.added() } else { Vec::new() };
-    let blocks = |it: &Record| !is_old_form(&edit.zone, &it.owner) && it.rdata.as_wire() != b"\x0crpz-passthru\0";
+    let blocks = |it: &Record| !is_old_form(&edit.zone, &it.owner) && it.rdata.as_wire() != PASSTHRU;
     let name = |it: Record| it.owner.to_string().strip_suffix(&origin.to_string())?.parse().ok();
     added.into_iter().filter(blocks).filter_map(name).collect()
 }

@@ -45,11 +45,12 @@ pub(crate) fn has_late_cells(decoded: &Decoded<'_>) -> bool {
 pub(super) fn apply_late_cells<K: Kind>(rows: &mut BTreeMap<String, K>, tables: &Tables) {
     for id in tables.with_trouble(Trouble::Late).filter(|id| id.is::<K>()) {
         let Some(row) = rows.remove(&id.key) else { continue };
-        let copy = row_cells(tables.schema(id), "", &to_fields(&row), &Author::default());
+        let schema = tables.schema(id);
+        let copy = row_cells(schema, "", &to_fields(&row), &Author::default());
         let copy = Vec::from_iter(copy.into_iter().map(|cell| Cell { is_old: false, ..cell }));
-        let late = Decoded::new(tables.schema(id), tables.records(id), tables.context());
+        let late = Decoded::new(schema, tables.records(id), tables.context());
         let cells = copy.iter().chain(late.cells.iter().map(|(cell, _)| cell));
-        if let Some(image) = Registers::new(tables.schema(id), cells).rows().into_iter().next() {
+        if let Some(image) = Registers::new(schema, cells).rows().into_iter().next() {
             let merged = image.and_then(|image| from_fields::<K>(&image.fields)).filter(|row| row.check().is_ok());
             rows.insert(id.key.clone(), merged.unwrap_or(row));
         }

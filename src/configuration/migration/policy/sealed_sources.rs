@@ -1,21 +1,25 @@
 //! The URLs of private lists in records of `rpz`. They are encrypted until the records are converted.
 
-use std::sync::LazyLock;
+use grapevine_dns::zone::{Change, NameEntry, Record, RecordKey, RecordType, Zone, is_wire_at_or_below, rdata};
 
-use grapevine_dns::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Zone, rdata};
-
-use crate::encryption::{KeySealer, is_sealed_url, without_credentials, without_secrets};
+use crate::encryption::{HIDDEN, HIDDEN_IN_RECORDS, KeySealer, is_sealed_url, without_credentials, without_secrets};
 use crate::policy::policy_zone;
 
-fn is_source(owner: &Name) -> bool {
-    static SOURCES: LazyLock<Name> = LazyLock::new(|| "rpz-list.rpz.".parse().expect("a name"));
-    owner.is_at_or_below(&SOURCES) && *owner != *SOURCES
+fn is_source(owner: &[u8]) -> bool {
+    const SOURCES: &[u8] = b"\x08rpz-list\x03rpz\0";
+    owner != SOURCES && is_wire_at_or_below(owner, SOURCES)
+}
+
+/// The records with the sources of lists.
+fn sources(policy_zone: &Zone) -> impl Iterator<Item = Record> {
+    let of_name = |it: NameEntry<'_>| Some(Vec::from_iter(it.get(RecordType::TXT)?.records(&it.name())));
+    policy_zone.iter().filter(|it| is_source(it.owner())).filter_map(of_name).flatten()
 }
 
 /// The record of a private list with its URL encrypted with the newest root key. `None` if it is another kind of
 /// record, or already encrypted with it.
 fn sealed_list(sealer: &KeySealer, record: &RecordKey) -> Option<RecordKey> {
-    if record.rtype != RecordType::TXT || !is_source(&record.owner) {
+    if record.rtype != RecordType::TXT || !is_source(record.owner.as_wire()) {
         return None;
     }
     let text = rdata::joined_strings(record.rdata.as_wire())?;
@@ -26,27 +30,20 @@ fn sealed_list(sealer: &KeySealer, record: &RecordKey) -> Option<RecordKey> {
 /// The changes that encrypt all URLs in the policy zone, and re-encrypt those under a former root key. With
 /// `again_only`, plaintext URLs stay unchanged.
 pub fn seal_lists(sealer: &KeySealer, policy_zone: &Zone, again_only: bool) -> Vec<Change> {
-    let mut changes = Vec::new();
-    for node in policy_zone.iter() {
-        let Some(texts) = node.get(RecordType::TXT) else { continue };
-        for wire in texts.rdatas() {
-            let old = RecordKey { owner: node.name(), rtype: RecordType::TXT, rdata: Rdata::new(wire) };
-            let Some(new) = sealed_list(sealer, &old) else { continue };
-            if !again_only || rdata::joined_strings(wire).is_some_and(|text| is_sealed_url(&text)) {
-                let RecordKey { owner, rtype, rdata } = new;
-                changes.extend([Change::Remove(old), Change::Add(Record { owner, rtype, ttl: texts.ttl, rdata })]);
-            }
-        }
-    }
-    changes
+    let is_sealed = |it: &Record| rdata::joined_strings(it.rdata.as_wire()).is_some_and(|text| is_sealed_url(&text));
+    let replace = |old: Record| {
+        Some([Change::Remove(old.key()), Change::Add(sealed_list(sealer, &old.key())?.with_ttl(old.ttl))])
+    };
+    sources(policy_zone).filter(|it| !again_only || is_sealed(it)).filter_map(replace).flatten().collect()
 }
 
 /// The record of a list without the secrets in its URL, as the history shows it. `None` if it has no password or token, or
 /// if they are encrypted.
 pub fn without_list_secret(record: &Record) -> Option<Record> {
-    let is_list = record.rtype == RecordType::TXT && is_source(&record.owner);
+    let is_list = record.rtype == RecordType::TXT && is_source(record.owner.as_wire());
     let text = is_list.then(|| rdata::joined_strings(record.rdata.as_wire()))?.filter(|text| !is_sealed_url(text))?;
-    let shown = (without_credentials(&text) != text).then(|| without_secrets(&text).replace('…', "..."))?;
+    let shown =
+        (without_credentials(&text) != text).then(|| without_secrets(&text).replace(HIDDEN, HIDDEN_IN_RECORDS))?;
     Some(Record { rdata: rdata::txt(&[shown]), ..record.clone() })
 }
 
@@ -56,7 +53,7 @@ pub fn without_list_secrets(zone: Zone) -> Zone {
         return zone;
     }
     let replace = |record: Record| Some([Change::Remove(record.key()), Change::Add(without_list_secret(&record)?)]);
-    let changes = Vec::from_iter(zone.to_content().records().filter_map(replace).flatten());
+    let changes = Vec::from_iter(sources(&zone).filter_map(replace).flatten());
     if changes.is_empty() { zone } else { zone.preview(&changes) }
 }
 
@@ -69,6 +66,8 @@ pub fn has_locked_url(change: &Change, sealer: &KeySealer) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use grapevine_dns::zone::{Name, Rdata};
+
     use super::*;
     use crate::encryption::{shown_url, without_secrets};
 
