@@ -64,6 +64,11 @@ pub(crate) const EXCEPTIONS: &[Exception] = &[
         applies: |file| said(file, &["some secondaries refuse a zone with it", "error: the digest has"]),
     },
     Exception {
+        name: "RRsets that fit into no message",
+        reason: "RFC 1035 section 4.2.2 limits a message to 65,535 bytes, so no answer or transfer could carry one",
+        applies: |file| said(file, &["but a DNS message has at most"]),
+    },
+    Exception {
         name: "malformed data of a known type as \\# bytes",
         reason: "RFC 3597 section 5: such data is of the type as if written in its own form; NSD and Knot serve it as \
             it is",
