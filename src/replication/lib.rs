@@ -79,7 +79,6 @@ pub use batch::{Batch, BatchError, MAX_TTL, SoaChange, TtlWrite};
 pub use declare::{Declaration, Declared};
 pub use edit::{EditMode, EditRequest, EditTerms};
 pub use edit_error::EditError;
-#[cfg(any(test, feature = "testing"))]
 pub use metazone::stub_owner;
 pub use metazone::{
     ListedZone, Metazone, SharedFactKind, Stub, awaited_zones, change_shared_facts, deleted_zones, following_zones,
