@@ -179,6 +179,7 @@ impl ClusterState {
     }
 
     /// Whether queries about a zone fail: it has expired, or this node cannot sign it.
+    #[inline]
     pub fn is_unavailable(&self, zone: &Zone) -> bool {
         let is_own = |origin: &Name| origin == zone.origin() || zone.overlay().is_some_and(|it| it.origin() == origin);
         self.expired.contains(zone.origin()) || self.unsigned.iter().any(is_own)

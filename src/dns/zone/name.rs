@@ -128,6 +128,7 @@ impl Name {
     }
 
     /// The wire form, root label included.
+    #[inline]
     pub fn as_wire(&self) -> &[u8] {
         &self.0
     }
@@ -245,6 +246,7 @@ pub fn wire_parent(name: &[u8]) -> Option<&[u8]> {
 }
 
 /// Whether one valid, lower-cased wire-form name equals another or lies below it.
+#[inline]
 pub fn is_wire_at_or_below(name: &[u8], other: &[u8]) -> bool {
     let mut at = 0;
     while name.len() - at > other.len() {

@@ -243,6 +243,7 @@ pub struct NameEntry<'z> {
 
 impl<'z> NameEntry<'z> {
     /// The owner name, lower-cased wire form.
+    #[inline]
     pub fn owner(self) -> &'z [u8] {
         self.block.owner()
     }
@@ -253,12 +254,12 @@ impl<'z> NameEntry<'z> {
     }
 
     /// The RRsets in order of type.
+    #[inline]
     pub fn rrsets(self) -> Rrsets<'z> {
         self.block.rrsets()
     }
 
     /// The RRset of a type.
-    // Otherwise the split into codegen units decides whether lookups inline it.
     #[inline]
     pub fn get(self, rtype: RecordType) -> Option<Rrset<'z>> {
         self.rrsets().find(|rrset| rrset.rtype >= rtype).filter(|rrset| rrset.rtype == rtype)

@@ -28,6 +28,7 @@ impl OrderedNames {
         OrderedNames { chunks: (!names.is_empty()).then(|| Arc::new(chunks.collect())) }
     }
 
+    #[inline]
     pub(super) fn is_empty(&self) -> bool {
         self.chunks().is_empty()
     }

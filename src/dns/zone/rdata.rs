@@ -100,6 +100,7 @@ pub struct RdataError {
 }
 
 /// The fields of a type in wire order; [`Field::Opaque`] alone for a type without a known shape.
+#[inline]
 pub fn shape(rtype: RecordType) -> &'static [Field] {
     use Field::*;
     use RecordType as T;

@@ -30,6 +30,7 @@ impl<'z> Rrset<'z> {
     }
 
     /// The rdata of each record, beginning with this index and continuing at the start.
+    #[inline]
     pub fn rdatas_from(self, first: usize) -> impl Iterator<Item = &'z [u8]> {
         let start = self.rdatas().take(first).map(|rdata| 2 + rdata.len()).sum();
         let (mut last, mut rest) = self.wire.split_at(start);
@@ -55,6 +56,7 @@ impl<'z> Rrset<'z> {
     }
 
     /// The rdata of each record.
+    #[inline]
     pub fn rdatas(self) -> impl Iterator<Item = &'z [u8]> + Clone {
         let mut rest = self.wire;
         std::iter::from_fn(move || {

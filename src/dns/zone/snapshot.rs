@@ -161,11 +161,13 @@ impl Zone {
     }
 
     /// Whether the zone has NSEC records.
+    #[inline]
     pub fn has_nsec(&self) -> bool {
         !self.nsec.is_empty()
     }
 
     /// Whether the zone has an NSEC3 chain in use.
+    #[inline]
     pub fn has_nsec3(&self) -> bool {
         !self.nsec3.is_empty()
     }
@@ -250,6 +252,7 @@ impl Zone {
     }
 
     /// The wildcard directly below a name whose hash is known.
+    #[inline]
     pub fn wildcard_below(&self, hash: NameHash, wire: &[u8]) -> Option<NameEntry<'_>> {
         let is_meant = |owner: &[u8]| owner.strip_prefix(WILDCARD).is_some_and(|parent| parent == wire);
         self.find_by(hash.child(WILDCARD), is_meant)
@@ -261,6 +264,7 @@ impl Zone {
     }
 
     /// The data at the apex, which always exists.
+    #[inline]
     pub fn apex(&self) -> NameEntry<'_> {
         self.find(self.origin_hash, self.origin.as_wire()).expect("a zone is made with its SOA at the apex")
     }

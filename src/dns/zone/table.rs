@@ -40,6 +40,7 @@ impl NameSlot {
     }
 
     /// Whether the name exists: it has RRsets or names below it.
+    #[inline]
     pub(super) fn exists(&self) -> bool {
         self.children > 0 || self.block.rrset_count() > 0
     }
@@ -88,6 +89,7 @@ pub(super) fn hash(wire: &[u8]) -> u32 {
     NameHash::of(wire).bits() as u32
 }
 
+#[inline]
 fn shard(entries: Vec<NameSlot>) -> Shard {
     ThinArc::from_header_and_iter((), entries.into_iter())
 }
@@ -129,6 +131,7 @@ impl NameTable {
     }
 
     /// The entries of one shard.
+    #[inline]
     pub(super) fn shard(&self, index: usize) -> &[NameSlot] {
         &self.groups[index / GROUP][index % GROUP].slice
     }

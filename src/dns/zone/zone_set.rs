@@ -80,6 +80,7 @@ impl ZoneSet {
     }
 
     /// Like [`ZoneSet::find`], for a name with known labels.
+    #[inline]
     pub fn find_by(&self, wire: &[u8], labels: &Labels) -> Option<&Arc<Zone>> {
         let mut lengths = self.lengths[ending(wire)];
         let mut found = if lengths & 1 == 0 { None } else { self.at(NameHash::ROOT, b"\x00") };
