@@ -138,7 +138,7 @@ impl CatalogUpdate {
 /// All secondary zones, including the members of consumed catalogs. A primary zone of this cluster does not become
 /// secondary because a catalog lists its name.
 pub fn all_secondary_zones(zones: &ClusterSnapshot) -> Vec<SecondaryZone> {
-    let mut mirrors = Vec::from_iter(zones.state().decisions().mirrors().cloned());
+    let mut mirrors = Vec::from_iter(zones.state().configuration().mirrors().cloned());
     let followed = FollowedCatalogs::read(zones);
     let listed: BTreeSet<&Name> = followed.catalogs.iter().flat_map(|(_, members)| members.keys()).collect();
     for zone in listed.into_iter().filter(|zone| !is_named(zones, zone) && !is_own(zones, zone)) {
@@ -171,12 +171,12 @@ fn is_own(zones: &ClusterSnapshot, origin: &Name) -> bool {
 }
 
 fn catalogs(zones: &ClusterSnapshot) -> impl Iterator<Item = &SecondaryZone> {
-    zones.state().decisions().mirrors().filter(|mirror| mirror.is_catalog)
+    zones.state().configuration().mirrors().filter(|mirror| mirror.is_catalog)
 }
 
 /// Whether a secondary zone was configured individually. Catalogs do not affect it.
 fn is_named(zones: &ClusterSnapshot, origin: &Name) -> bool {
-    zones.state().decisions().mirror(origin).is_some()
+    zones.state().configuration().mirror(origin).is_some()
 }
 
 /// The zones that came from a primary, and that nothing refreshes any more: they left their catalog, or it is no longer

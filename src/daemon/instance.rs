@@ -92,7 +92,7 @@ impl Instance {
         let signer = Arc::new(Signer::new(sealer.clone()));
         let served = signed_zones::served(&zones, signer.clone(), former.signed.clone());
         zones.publish(node.served());
-        let cluster_values = ValuesToUse::all(zones.load().state().decisions().settings().values());
+        let cluster_values = ValuesToUse::all(zones.load().state().configuration().settings().values());
         let (config, refused) = config.with_cluster(&cluster_values.values)?;
         let settings = SettingsInUse::new(config.clone(), &cluster_values, &refused);
         send_from(&config.dns.listen);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use grapevine_configuration::cluster_state::Decisions;
+use grapevine_configuration::cluster_state::Configuration;
 use grapevine_configuration::settings::{CheckedValue, NodeSetting, SettingLog, ValueSource};
 use grapevine_control::config::{ClusterValues, Config, RefusedValues, SETTINGS, SettingError, SettingPlace};
 use grapevine_dns::zone::{ZoneSet, metazone_name};
@@ -69,8 +69,8 @@ impl SettingsInUse {
     }
 
     /// Waits until a node that has just joined uses the settings of its cluster.
-    pub(super) async fn first(&self, decisions: &Decisions) {
-        let (wanted, mut considered) = (self.wanted(decisions.settings()), self.considered.subscribe());
+    pub(super) async fn first(&self, configuration: &Configuration) {
+        let (wanted, mut considered) = (self.wanted(configuration.settings()), self.considered.subscribe());
         let _ = timeout(FIRST_TIME, considered.wait_for(|values| *values == wanted)).await;
     }
 
@@ -150,10 +150,10 @@ impl SettingsFollower {
         // A node that joins takes over what the others use.
         let mut has_joined = self.published.borrow().get(&metazone_name()).is_some();
         let mut try_again = Instant::now();
-        let (mut wanted, mut read) = (self.used.wanted.clone(), None::<Arc<Decisions>>);
+        let (mut wanted, mut read) = (self.used.wanted.clone(), None::<Arc<Configuration>>);
         loop {
             let zones = self.published.borrow_and_update().clone();
-            let newest = Arc::clone(self.zones.load().state().decisions());
+            let newest = Arc::clone(self.zones.load().state().configuration());
             // Most changes concern other zones.
             let is_new = !read.as_ref().is_some_and(|read| Arc::ptr_eq(read, &newest));
             if is_new {

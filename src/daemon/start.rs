@@ -179,7 +179,7 @@ pub(super) async fn await_first_zones(registry: &Registry, offered: Option<onesh
 async fn finish_joining(registry: Registry, node: mpsc::Sender<Event>) {
     let cluster: Cluster = registry.get();
     cluster.status_handle.wait_for(|status| status.initialised).await;
-    registry.get::<Arc<SettingsInUse>>().first(&cluster.decisions()).await;
+    registry.get::<Arc<SettingsInUse>>().first(&cluster.configuration()).await;
     registry.get::<Arc<DevicesFeature>>().catch_up().await;
     let local: Arc<LocalFeature> = registry.get();
     let _ = spawn_blocking(move || local.assign_names()).await;

@@ -43,7 +43,7 @@ impl Run {
         ClusterSnapshot::default()
             .next(self.world.machines[index].served.clone())
             .state()
-            .decisions()
+            .configuration()
             .settings()
             .values()
     }

@@ -35,7 +35,7 @@ pub fn local_match<'a>(
     name: &[u8],
     rtype: RecordType,
 ) -> LocalMatch<'a> {
-    let mut found = state.decisions().local().find(&server.local, zones.view(), name, rtype);
+    let mut found = state.configuration().local().find(&server.local, zones.view(), name, rtype);
     if found.records.take_if(|records| is_displaced_device(zones, state, server, *records)).is_some() {
         found.exists = false;
     }
@@ -81,7 +81,7 @@ fn is_displaced_device(
         match zone.map(|zone| ZoneMatch::new(zone, &NameBuf::of_question(target), RecordType::A).found) {
             Some(Match::Missing(_)) => false,
             None | Some(Match::Delegation(_)) => {
-                let found = state.decisions().local().find(&server.local, zones.view(), target, RecordType::A);
+                let found = state.configuration().local().find(&server.local, zones.view(), target, RecordType::A);
                 found.records.is_none_or(|(source, _)| source != LocalSource::Device)
             }
             Some(_) => true,
@@ -146,7 +146,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     pub(super) fn answer_generated(&mut self, zone: &Zone, name: &NameBuf<'q>) -> Result<Option<bool>, Full> {
         let is_seen = self.sees_local_names() && !zone.is_served_signed();
         let found =
-            self.state.decisions().local().generated(&self.context.server.local, self.zones.view(), name.lower());
+            self.state.configuration().local().generated(&self.context.server.local, self.zones.view(), name.lower());
         let own =
             || zone.overlay()?.get(Name::from_valid_wire(name.lower()).in_view(self.zones.view()).ok()?.as_wire());
         let is_hidden = || own().is_some_and(|own| own.get(RecordType::HIDE).is_some());

@@ -16,7 +16,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     pub(super) fn is_withheld(&self, zone: &Zone) -> bool {
         let context = self.context;
         let may_resolve = || context.may_resolve || context.server.local.allows(context.client);
-        !self.state.decisions().access().may_query(zone.origin(), context.key, context.client, &may_resolve)
+        !self.state.configuration().access().may_query(zone.origin(), context.key, context.client, &may_resolve)
             && !context.may_query_all
     }
 
@@ -42,7 +42,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
 
     /// Whether the client may transfer or update the zone.
     fn needs_soa(&self, zone: &Zone) -> bool {
-        let (context, access) = (self.context, self.state.decisions().access());
+        let (context, access) = (self.context, self.state.configuration().access());
         let requester = Requester { key: context.key.cloned(), address: context.client };
         context.transfer_acl.is_some_and(|acl| acl.may_transfer(context.client, zone.origin()))
             || [ClientAction::Transfer, ClientAction::Update]

@@ -61,7 +61,7 @@ fn of_secondary<'z>(
 ) -> Option<&'z ClusterSnapshot> {
     let origin = Name::from_valid_wire(query.question.name);
     let requester = Requester { key: context.key.cloned(), address: context.client };
-    let rule = zones.state().decisions().access().rule_for(&requester, ClientAction::Transfer, &origin);
+    let rule = zones.state().configuration().access().rule_for(&requester, ClientAction::Transfer, &origin);
     let selected = zones.of_view(rule.and_then(|rule| rule.view()));
     let may_transfer =
         context.may_transfer || context.transfer_acl.is_some_and(|it| it.may_transfer(context.client, &origin));
@@ -78,7 +78,7 @@ fn of_updater<'z>(zones: &'z ClusterSnapshot, query: &Query<'_>, context: &Conte
         return None;
     }
     let (access, requester) =
-        (zones.state().decisions().access(), Requester { key: context.key.cloned(), address: context.client });
+        (zones.state().configuration().access(), Requester { key: context.key.cloned(), address: context.client });
     let mut origins = successors(Some(Name::from_valid_wire(query.question.name)), Name::parent);
     origins.find_map(|origin| {
         let rule = access

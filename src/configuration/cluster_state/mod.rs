@@ -4,14 +4,14 @@
 //! They are validated when their edit is made, so each sees all earlier ones.
 //!
 //! ```text
-//! decisions     the tables, with the index of TSIG keys and access rules
+//! configuration the tables, with the index of TSIG keys and access rules
 //! entry_change  the commands that change them
 //! state         these and the blocking configuration
 //! snapshot      the state with its zones
 //! ```
 
 mod change;
-mod decisions;
+mod configuration;
 mod entry_change;
 
 mod metadata_rules;
@@ -22,7 +22,7 @@ mod state;
 mod zone_kind;
 
 pub use change::ClusterChange;
-pub use decisions::Decisions;
+pub use configuration::Configuration;
 pub use entry_change::{EntryChange, EntryDraft};
 pub use metadata_rules::{RULE_KINDS, RuleKind, TRANSFER_KEYS, UPDATE_KEYS, UPDATE_NETWORKS, granted_rules};
 pub use reserved_names::zone_with_reserved_name;

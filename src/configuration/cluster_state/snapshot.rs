@@ -11,7 +11,7 @@ use crate::access::Revocations;
 use crate::encryption::KeySealer;
 use crate::view::Views;
 
-/// One version of all zones, with the decisions that stand in them. So an answer never mixes two versions.
+/// One version of all zones, with the configuration that is stored in them. So an answer never mixes two versions.
 #[derive(Clone, Debug)]
 pub struct ClusterSnapshot {
     zones: Arc<ZoneSet>,
@@ -67,7 +67,7 @@ impl ClusterSnapshot {
         Revocations::until(self.state.tables(), metazone)
     }
 
-    /// The same decisions with other signed versions of the same zones.
+    /// The same configuration with other signed versions of the same zones.
     pub fn with_zones(&self, zones: Arc<ZoneSet>) -> ClusterSnapshot {
         ClusterSnapshot { zones, state: Arc::clone(&self.state), of_views: None }
     }
@@ -97,7 +97,7 @@ impl ClusterSnapshot {
 
     /// The views.
     pub fn views(&self) -> &Views {
-        self.state.decisions().views()
+        self.state.configuration().views()
     }
 
     /// The snapshots of all views, if this is the one for DNS clients.

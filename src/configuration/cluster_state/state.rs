@@ -7,7 +7,7 @@ use grapevine_dns::net::HardwareAddress;
 use grapevine_dns::zone::{Change, Name, NameMap, PrivateZones, Zone, ZoneSet, metazone_name};
 use grapevine_replication::following_zones;
 
-use super::decisions::Decisions;
+use super::configuration::Configuration;
 use super::zone_kind::KindIndex;
 use crate::access::Revocations;
 use crate::blocking::{Blocking, BlockingReader, ClientRules, PolicyZone, ZoneRules};
@@ -21,11 +21,11 @@ use crate::tables::{Author, ListedRow, RowChange, Schema, TableDraft, TableError
 pub struct ClusterState {
     /// Opens what is sealed in the metazone.
     sealer: Arc<KeySealer>,
-    decisions: Arc<Decisions>,
+    configuration: Arc<Configuration>,
     /// The version of the metazone that was read last, and the generation of the cluster key.
     looked_at: (Option<[u8; 8]>, u64),
-    /// The same as `decisions`, from that version. `decisions` is replaced only if its content changes.
-    latest: Arc<Decisions>,
+    /// The same as `configuration`, from that version. `configuration` is replaced only if its content changes.
+    latest: Arc<Configuration>,
     expired: Vec<Name>,
     /// Zones that are signed, but whose keys this node lacks.
     pub(super) unsigned: Vec<Name>,
@@ -50,11 +50,11 @@ impl Default for ClusterState {
 impl ClusterState {
     /// The state of a cluster without configuration, on a node with these cluster keys.
     pub(super) fn sealed_by(sealer: Arc<KeySealer>) -> ClusterState {
-        let decisions = Arc::new(Decisions::new(Arc::clone(&sealer)));
+        let configuration = Arc::new(Configuration::new(Arc::clone(&sealer)));
         ClusterState {
             sealer,
-            latest: Arc::clone(&decisions),
-            decisions,
+            latest: Arc::clone(&configuration),
+            configuration,
             looked_at: (None, 0),
             expired: Vec::new(),
             unsigned: Vec::new(),
@@ -72,12 +72,12 @@ impl ClusterState {
     pub(super) fn after(self: &Arc<ClusterState>, zones: &ZoneSet) -> Arc<ClusterState> {
         let looked_at = (zones.get(&metazone_name()).map(|metazone| metazone.version()), self.sealer.generation());
         let is_same_metazone = looked_at == self.looked_at && *self.private().remembered() == zones.remembered_private;
-        let (mut latest, mut decisions) = (Arc::clone(&self.latest), Arc::clone(&self.decisions));
+        let (mut latest, mut configuration) = (Arc::clone(&self.latest), Arc::clone(&self.configuration));
         if !is_same_metazone {
             let (next, differs) = self.latest.after(zones);
             latest = Arc::new(next);
             if differs {
-                decisions = Arc::clone(&latest);
+                configuration = Arc::clone(&latest);
             }
         }
         let mut reader = self.reader.clone();
@@ -105,13 +105,13 @@ impl ClusterState {
         if is_same && !has_new_rules && is_same_metazone && self.is_joining == zones.is_incomplete {
             return Arc::clone(self);
         }
-        let expired = if is_same_metazone { self.expired.clone() } else { expired_zones(&decisions, zones) };
+        let expired = if is_same_metazone { self.expired.clone() } else { expired_zones(&configuration, zones) };
         let new = || Arc::new(ClientRules::new(&blocking, &rules));
         let clients = if has_new_rules { new() } else { Arc::clone(&self.clients) };
         let policy_parts = PolicyZone::with_parts(policy_zone, &rules);
         Arc::new(ClusterState {
             sealer: Arc::clone(&self.sealer),
-            decisions,
+            configuration,
             looked_at,
             latest,
             expired,
@@ -128,8 +128,8 @@ impl ClusterState {
 
     /// The same state with further revocations. `None` if it has all of them.
     pub(super) fn revoking(&self, revocations: &Revocations) -> Option<ClusterState> {
-        let decisions = Arc::new(self.latest.revoking(revocations)?);
-        Some(ClusterState { latest: Arc::clone(&decisions), decisions, ..self.clone() })
+        let configuration = Arc::new(self.latest.revoking(revocations)?);
+        Some(ClusterState { latest: Arc::clone(&configuration), configuration, ..self.clone() })
     }
 
     /// The revocations that apply although they are not stored.
@@ -163,14 +163,14 @@ impl ClusterState {
     }
 
     /// The settings, keys, rules and tokens, and the plans by which zones are signed.
-    pub fn decisions(&self) -> &Arc<Decisions> {
-        &self.decisions
+    pub fn configuration(&self) -> &Arc<Configuration> {
+        &self.configuration
     }
 
     /// The zones that answer only the clients that a rule allows.
     #[inline]
     pub fn private(&self) -> &PrivateZones {
-        &self.decisions.access().private
+        &self.configuration.access().private
     }
 
     /// The zones of other servers that were not refreshed in time. Queries about them fail.
@@ -270,10 +270,10 @@ impl ClusterState {
 }
 
 /// Those that follow a primary. One that was deleted may exist anew without one.
-fn expired_zones(decisions: &Decisions, zones: &ZoneSet) -> Vec<Name> {
-    if decisions.expired().is_empty() {
+fn expired_zones(configuration: &Configuration, zones: &ZoneSet) -> Vec<Name> {
+    if configuration.expired().is_empty() {
         return Vec::new();
     }
     let following = following_zones(zones);
-    decisions.expired().iter().filter(|origin| following.contains(*origin)).cloned().collect()
+    configuration.expired().iter().filter(|origin| following.contains(*origin)).cloned().collect()
 }

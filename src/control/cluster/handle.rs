@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use grapevine_configuration::cluster_state::Decisions;
+use grapevine_configuration::cluster_state::Configuration;
 use grapevine_dns::zone::{Change, Name};
 use grapevine_io::ports::{
     CommandRequest, HistoryRequest, InspectionRequest, Published, StatusHandle, exchange, inspect,
@@ -59,8 +59,8 @@ impl Cluster {
     }
 
     /// The cluster's configuration, except blocking.
-    pub fn decisions(&self) -> Arc<Decisions> {
-        Arc::clone(self.zones.load().state().decisions())
+    pub fn configuration(&self) -> Arc<Configuration> {
+        Arc::clone(self.zones.load().state().configuration())
     }
 
     /// Submits a command for a client, who does not wait for ever. Changes that clients request go through `crate::transaction`.

@@ -53,8 +53,8 @@ impl Transactions {
         if result.as_ref().map_or_else(|error| error.status() == StatusCode::GATEWAY_TIMEOUT, |it| !it.is_served) {
             return result;
         }
-        let (in_use, decisions) = (sources(), self.cluster.decisions());
-        let unused = candidates.difference(&in_use).filter(|source| decisions.is_approved_file(source));
+        let (in_use, configuration) = (sources(), self.cluster.configuration());
+        let unused = candidates.difference(&in_use).filter(|source| configuration.is_approved_file(source));
         let remove: Vec<RowChange> = unused.map(|source| RowChange::discard::<ListFile>(source)).collect();
         if !remove.is_empty()
             && let Err(error) = self.store_approvals(caller, remove).await
@@ -93,7 +93,7 @@ impl Transactions {
                 self.cluster.zones.load().state().blocking().list(&list).is_none_or(|known| known.source != source);
             if caller.may(Needs::Admin, None) {
                 // A deployment repeats the records of others.
-                if (is_new || subscribed.contains(&list)) && !self.cluster.decisions().is_approved_file(&source) {
+                if (is_new || subscribed.contains(&list)) && !self.cluster.configuration().is_approved_file(&source) {
                     self.refuse_secret_file(&source).await?;
                     approved.insert(source);
                 }

@@ -74,7 +74,8 @@ impl Effect<'_> {
     /// The cluster's values of a setting before and after it, in TOML, if they differ.
     pub fn changed_setting(&self, key: &str) -> Option<[Option<String>; 2]> {
         self.parts.iter().find_map(Part::entry_change)?;
-        let values = [self.before, &self.zones].map(|it| it.state().decisions().settings().usable_value(key, |_| true));
+        let values =
+            [self.before, &self.zones].map(|it| it.state().configuration().settings().usable_value(key, |_| true));
         (values[0] != values[1]).then_some(values)
     }
 

@@ -107,8 +107,8 @@ pub(crate) async fn credentials(State(shared): Ctx) -> Json<CredentialsReport> {
         let last_use = uses.last(kind, &name, made.as_ref());
         CredentialReport { kind, name, made, last_use }
     };
-    let decisions = shared.cluster.decisions();
-    let tables = decisions.tables();
+    let configuration = shared.cluster.configuration();
+    let tables = configuration.tables();
     let tokens = tables.all::<Token>().map(|row| report(CredentialKind::Token, row.key(), MadeBy::of(&row)));
     let keys = tables.all::<TsigKey>().map(|row| report(CredentialKind::Key, row.key(), MadeBy::of(&row)));
     let rules = tables.all::<Rule>().map(|row| report(CredentialKind::Rule, row.key(), MadeBy::of(&row)));

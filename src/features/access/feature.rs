@@ -56,7 +56,7 @@ impl Feature for AccessFeature {
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
-        let [before, after] = [effect.before, &effect.zones].map(|it| it.state().decisions());
+        let [before, after] = [effect.before, &effect.zones].map(|it| it.state().configuration());
         if !effect.undoes_rows() {
             return Vec::new();
         }

@@ -62,7 +62,7 @@ pub const TSIG_KEYS: ApiRequest<(), Vec<SharedKey>> = get("/v1/tsig", "The TSIG 
 
 pub(crate) async fn keys(State(shared): Ctx) -> Json<Vec<SharedKey>> {
     let mut keys: Vec<SharedKey> =
-        shared.cluster.decisions().tables().all::<TsigKey>().map(|key| key.value.into()).collect();
+        shared.cluster.configuration().tables().all::<TsigKey>().map(|key| key.value.into()).collect();
     keys.sort_by(|a, b| a.name.cmp(&b.name));
     // Of keys that were added concurrently, the first one applies.
     keys.dedup_by(|a, b| a.name == b.name);
@@ -110,7 +110,7 @@ pub(crate) async fn remove_key(
 pub const RULES: ApiRequest<(), Vec<String>> = get("/v1/access", "The access rules for DNS clients");
 
 pub(crate) async fn rules(State(shared): Ctx) -> Json<Vec<String>> {
-    Json(shared.cluster.decisions().rules())
+    Json(shared.cluster.configuration().rules())
 }
 
 /// Adds an access rule.
@@ -123,13 +123,13 @@ pub(crate) async fn add_rule(
 ) -> Result<(Confirmation, Json<AddedRule>), ApiError> {
     let rule = parse_rule(&read::<String>(&body)?)?;
     let is_address = |key: &&Name| key.to_string().bytes().all(|it| it.is_ascii_digit() || b"./".contains(&it));
-    if let Some(key) = rule.key().filter(is_address).filter(|it| shared.cluster.decisions().key(it).is_none()) {
+    if let Some(key) = rule.key().filter(is_address).filter(|it| shared.cluster.configuration().key(it).is_none()) {
         let message = format!("{} is not an IP address, a network or a TSIG key", key.display_name());
         return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
     }
     caller.confirm(rule.warning(&[]))?;
     let members = shared.transactions.commit_config(&caller, EntryChange::add_rule(&rule), Some(ALL_MEMBERS)).await?;
-    let key = rule.key().filter(|name| shared.cluster.decisions().key(name).is_none());
+    let key = rule.key().filter(|name| shared.cluster.configuration().key(name).is_none());
     let zones = shared.cluster.zones.load();
     let is_query = rule.action() == ClientAction::Query;
     let exists = |zone: &Name| zones.get(zone).is_some() || is_query && zones.overlays_of(zone).next().is_some();
@@ -140,7 +140,7 @@ pub(crate) async fn add_rule(
     let public = rule.zone().filter(is_public).map(|zone| {
         format!("{zone} is public, so every client can query it until you run `grapevine zone set {zone} private`")
     });
-    let orphaned = zones.state().decisions().is_orphaned(&rule.to_string()).then(|| {
+    let orphaned = zones.state().configuration().is_orphaned(&rule.to_string()).then(|| {
         "it permits nothing, because the PowerDNS API set it for a deleted zone; set the metadata again".to_owned()
     });
     let read_only = rule.zone().filter(|_| rule.action() == ClientAction::Update).and_then(|zone| {

@@ -233,7 +233,7 @@ impl AccessFeature {
 
     /// Stores a revocation for another member.
     pub(super) async fn store_removal(&self, removal: Removal, who: String) -> Result<Revocations, RemovalFailed> {
-        let change = EntryChange::of_removal(removal, self.cluster.decisions().tables(), wall_ms() / 1000)
+        let change = EntryChange::of_removal(removal, self.cluster.configuration().tables(), wall_ms() / 1000)
             .ok_or(RemovalFailed::Unknown)?;
         let revocations = change.revocations(&self.cluster.zones.load());
         let source = EditSource { who, ..EditSource::new(EditOrigin::Api) };

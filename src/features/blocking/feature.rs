@@ -96,7 +96,7 @@ impl Feature for BlockingFeature {
     fn reconfigure(&self, config: &Config) {
         self.filter_source.send_replace(config.filter_source.clone());
         // A policy zone of the cluster stays one on a node that has another value.
-        let shared = self.cluster.decisions().settings().usable_value("resolver.policies", |_| true);
+        let shared = self.cluster.configuration().settings().usable_value("resolver.policies", |_| true);
         let shared = strings(shared.as_deref()).filter_map(|origin| origin.parse().ok());
         let origins = BTreeSet::from_iter(shared.chain(config.policies.iter().cloned()));
         self.cluster.zones.set_policy_zones(Vec::from_iter(origins));

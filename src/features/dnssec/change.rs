@@ -29,8 +29,8 @@ pub(super) const KEPT: usize = 10;
 impl DnssecFeature {
     /// The plans of some zones that this node can decrypt, each with the key of its row.
     pub(super) fn sealed_plans(&self, is_wanted: impl Fn(&Name) -> bool) -> Vec<(SigningPlan, String)> {
-        let decisions = self.cluster.decisions();
-        let rows = decisions.tables().all::<SigningKeys>();
+        let configuration = self.cluster.configuration();
+        let rows = configuration.tables().all::<SigningKeys>();
         let (texts, keys): (Vec<String>, Vec<String>) = rows.map(|row| (row.plan.clone(), row.key())).unzip();
         let plans = self.signing.read(&texts).into_iter().zip(keys);
         plans.filter_map(|(plan, key)| Some((plan.filter(|plan| is_wanted(&plan.origin))?, key))).collect()

@@ -46,22 +46,22 @@ pub fn served(zones: &Published, signing: Arc<Signer>, were_signed: Vec<Name>) -
     let (signed_zones, state) =
         (Arc::clone(&served), Mutex::new((None, DerivedZones::default(), ViewZones::default())));
     zones.follow(move |snapshot| {
-        let decisions = snapshot.state().decisions();
+        let configuration = snapshot.state().configuration();
         let (known, derived, views) = &mut *state.lock();
         // The keys of a deleted zone must not sign a secondary zone with its name. A zone with a plan of its own is a primary
         // one, even if a concurrent secondary zone is listed beside it.
         let has_plan = |origin: &Name| snapshot.get(origin).is_some_and(|zone| !signing_plans(zone).is_empty());
         let is_secondary = |origin: &Name| snapshot.state().secondaries().contains(origin) && !has_plan(origin);
         let is_current = |(known, origins): &(Arc<_>, BTreeMap<Name, bool>)| {
-            Arc::ptr_eq(known, decisions) && origins.iter().all(|(origin, was)| is_secondary(origin) == *was)
+            Arc::ptr_eq(known, configuration) && origins.iter().all(|(origin, was)| is_secondary(origin) == *was)
         };
         if !known.as_ref().is_some_and(is_current) {
-            let texts: Vec<String> = decisions.tables().all::<SigningKeys>().map(|keys| keys.plan.clone()).collect();
+            let texts: Vec<String> = configuration.tables().all::<SigningKeys>().map(|keys| keys.plan.clone()).collect();
             let mut plans = Vec::from_iter(signing.read(&texts).into_iter().flatten());
             let origins = plans.iter().map(|plan| (plan.origin.clone(), is_secondary(&plan.origin))).collect();
             plans.retain(|plan| !is_secondary(&plan.origin));
             signing.set_plans(plans);
-            *known = Some((Arc::clone(decisions), origins));
+            *known = Some((Arc::clone(configuration), origins));
         }
         let before = signing.failed();
         let served = views.of(&derived.of(snapshot.zones()), snapshot.views(), &signing);

@@ -41,7 +41,7 @@ pub(super) fn losses_by_signing(zones: &ClusterSnapshot, origin: &Name) -> Vec<S
 
 /// The names of devices that the signatures of a zone exclude.
 fn ended_device_names(zones: &ClusterSnapshot, origin: &Name) -> Option<String> {
-    let value = zones.state().decisions().settings().usable_value("devices.domain", |_| true)?;
+    let value = zones.state().configuration().settings().usable_value("devices.domain", |_| true)?;
     let domain = value.trim_matches('"').parse::<Name>().ok()?;
     if OwnName::find(zones, origin.view().as_ref(), &domain).zone().is_some_and(|it| it.origin() == origin) {
         return Some(format!(

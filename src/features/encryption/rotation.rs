@@ -68,7 +68,7 @@ pub(crate) async fn invite(State(shared): Ctx, caller: Caller, body: Bytes) -> R
     let node_status = shared.cluster.node_status().await;
     let names: Vec<String> =
         others(&node_status).map(|member| &member.name).chain([&node_status.name]).map(ToOwned::to_owned).collect();
-    let mut service = addresses(shared.cluster.decisions().settings().value(SERVICE).as_deref());
+    let mut service = addresses(shared.cluster.configuration().settings().value(SERVICE).as_deref());
     // The report is empty until this node takes part, some seconds after its start.
     service.extend(shared.service_address.service.report.borrow().addresses.iter().map(|state| state.address));
     let service = Vec::from_iter(BTreeSet::from_iter(service.iter().map(ToString::to_string)));
@@ -145,7 +145,7 @@ impl EncryptionFeature {
     /// Waits until no encrypted key needs the cluster's old key any more.
     async fn await_sealed(&self) -> Result<(), RotationError> {
         let since = Instant::now();
-        while self.cluster.decisions().tables().with_trouble(Trouble::OldKey).next().is_some()
+        while self.cluster.configuration().tables().with_trouble(Trouble::OldKey).next().is_some()
             || self.urls.has_old_seal()
         {
             if since.elapsed() > SEAL_TIME {

@@ -75,7 +75,7 @@ impl HistoryFeature {
             let why = format!("{network} is also in the view {first}, which applies; remove it from one");
             ConfigurationConflict::new("view", other, why)
         });
-        let of_local_names = zones.state().decisions().local().conflicts().map(|name| {
+        let of_local_names = zones.state().configuration().local().conflicts().map(|name| {
             let why = "a CNAME beside another record is not answered; remove one".to_owned();
             ConfigurationConflict::new("local name", name, why)
         });

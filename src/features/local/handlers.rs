@@ -81,8 +81,9 @@ pub(super) async fn list(
     Query(query): Query<LocalQuery>,
 ) -> Result<Json<LocalReport>, ApiError> {
     blocking(move || {
-        let (decisions, text) = (shared.cluster.decisions(), query.text.unwrap_or_default().to_ascii_lowercase());
-        let (tables, is_wanted) = (decisions.tables(), |name: &Name| name.to_string().contains(&text));
+        let (configuration, text) =
+            (shared.cluster.configuration(), query.text.unwrap_or_default().to_ascii_lowercase());
+        let (tables, is_wanted) = (configuration.tables(), |name: &Name| name.to_string().contains(&text));
         let records = tables.all::<LocalRecord>().map(|row| row.value).filter(|it| is_wanted(&it.name));
         let domains = tables.all::<LocalDomain>().map(|row| row.value).filter(|it| is_wanted(&it.name));
         let assigned = shared.assigned.borrow().clone();
@@ -132,9 +133,9 @@ impl LocalRequest {
 impl LocalFeature {
     /// The local names that are not answered as written.
     pub(super) fn problems(&self) -> Vec<Notice> {
-        let (zones, decisions) = (self.cluster.zones.load(), self.cluster.decisions());
-        let names = local_names(decisions.tables());
-        let conflicts = decisions.local().conflicts().take(MAX_WARNINGS).map(|name| {
+        let (zones, configuration) = (self.cluster.zones.load(), self.cluster.configuration());
+        let names = local_names(configuration.tables());
+        let conflicts = configuration.local().conflicts().take(MAX_WARNINGS).map(|name| {
             Problem::LocalConflict { name: name.clone() }.says(format!(
                 "the local name {name} has a CNAME beside another record, so that CNAME is not answered; see \
                  `grapevine local show {name}`, and remove one"
@@ -168,7 +169,7 @@ pub(crate) fn local_matches<'a>(
     name: &'a Name,
 ) -> impl Iterator<Item = (Option<&'a ViewName>, LocalMatch<'a>)> {
     let views = [None].into_iter().chain(zones.views().names().iter().map(Some));
-    let local = zones.state().decisions().local();
+    let local = zones.state().configuration().local();
     let found = views.map(|view| (view, local.find(settings, view, name.as_wire(), RecordType::A)));
     found.filter(|(view, it)| it.exists && zone_of(zones, *view, name).is_none())
 }

@@ -38,7 +38,7 @@ impl Job for LeaseJob {
     }
 
     async fn run(&self, (): &(), (): &mut ()) -> Result<Duration, ApiError> {
-        if self.0.domain.borrow().is_none() && self.0.cluster.decisions().tables().all::<Lease>().next().is_none() {
+        if self.0.domain.borrow().is_none() && self.0.cluster.configuration().tables().all::<Lease>().next().is_none() {
             return Ok(PAUSE);
         }
         let (feature, began) = (Arc::clone(&self.0), Instant::now());

@@ -32,7 +32,7 @@ pub(super) struct RuleChanges {
 pub(super) fn clients(kind: RuleKind, zones: &ClusterSnapshot, zone: &Name, caller: &Caller) -> Vec<String> {
     let mut rules = if caller.may(Needs::Admin, None) { rules_of(kind, zones, zone) } else { Vec::new() };
     let mut seen = BTreeSet::new();
-    rules.retain(|(client, rule)| !zones.state().decisions().is_orphaned(rule) && seen.insert(client.clone()));
+    rules.retain(|(client, rule)| !zones.state().configuration().is_orphaned(rule) && seen.insert(client.clone()));
     rules.into_iter().map(|(client, _)| client).collect()
 }
 
@@ -42,7 +42,7 @@ fn rules_of(kind: RuleKind, zones: &ClusterSnapshot, zone: &Name) -> Vec<(String
     let with_client = |text: String| Some((client_of(kind, &text.parse().ok()?)?, text));
     zones
         .state()
-        .decisions()
+        .configuration()
         .rules()
         .into_iter()
         .filter(|rule| rule.ends_with(&suffix))
@@ -70,7 +70,8 @@ impl PowerDnsFeature {
     ) -> Result<RuleChanges, ApiError> {
         self.permissions.check_right(caller, Needs::Admin, None)?;
         let zones = self.cluster.zones.load();
-        let is_usable = |rule: &AccessRule| rule.key().is_none_or(|key| zones.state().decisions().key(key).is_some());
+        let is_usable =
+            |rule: &AccessRule| rule.key().is_none_or(|key| zones.state().configuration().key(key).is_some());
         let rule = |value: &String| {
             kind.rule(zone, value).filter(is_usable).ok_or_else(|| match kind.has_keys {
                 true => refusal(format!("A TSIG key with the name '{value}' does not exist")),
@@ -119,7 +120,7 @@ impl PowerDnsFeature {
     /// The removal of the rules that this API has added for a zone. As in PowerDNS, a later zone with its name must not inherit them.
     pub(super) fn rule_removal(&self, zone: &Name) -> Option<Part> {
         let granted = granted_rules(zone, &zone_annotations(&self.cluster.zones.load(), zone));
-        let mut removed = self.cluster.decisions().rules();
+        let mut removed = self.cluster.configuration().rules();
         removed.retain(|rule| granted.contains(rule));
         (!removed.is_empty())
             .then(|| EntryChange::Rows(removed.iter().map(|it| RowChange::discard::<Rule>(it)).collect()).into())
@@ -171,13 +172,13 @@ pub(super) fn orphaned_rules(zones: &ClusterSnapshot) -> BTreeSet<String> {
             );
             return granted_rules(&zone, &zone_annotations(zones, &zone)).contains(rule).then_some(text);
         }
-        zones.state().decisions().is_orphaned(rule).then(|| {
+        zones.state().configuration().is_orphaned(rule).then(|| {
             format!(
                 "{zone} ignores access rules that the PowerDNS API set for a deleted zone with its name; remove them, or \
                  confirm them by setting the metadata again"
             )
         })
     };
-    let rules = if has_annotations(zones) { zones.state().decisions().rules() } else { Vec::new() };
+    let rules = if has_annotations(zones) { zones.state().configuration().rules() } else { Vec::new() };
     rules.iter().filter_map(notice).collect()
 }

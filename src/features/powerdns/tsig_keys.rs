@@ -29,7 +29,7 @@ struct NewKey {
 }
 
 pub(super) async fn list(State(shared): Ctx) -> Json<Value> {
-    Json(shared.cluster.decisions().tables().all::<TsigKey>().map(|key| describe(&key, "")).collect())
+    Json(shared.cluster.configuration().tables().all::<TsigKey>().map(|key| describe(&key, "")).collect())
 }
 
 pub(super) async fn show(State(shared): Ctx, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
@@ -42,7 +42,7 @@ pub(super) async fn add(
     body: Bytes,
 ) -> Result<(StatusCode, HeaderMap, Json<Value>), ApiError> {
     let NewKey { name, algorithm, key } = read(&body)?;
-    if shared.cluster.decisions().key(&name).is_some() {
+    if shared.cluster.configuration().key(&name).is_some() {
         return Err(ApiError::new(StatusCode::CONFLICT, format!("A TSIG key with the name '{name}' already exists")));
     }
     let secret = if key.is_empty() {
@@ -73,7 +73,7 @@ pub(super) async fn remove(
 
 impl PowerDnsFeature {
     fn tsig_key(&self, id: &str) -> Result<TsigKey, ApiError> {
-        let key = name_of(id).parse().ok().and_then(|name| self.cluster.decisions().key(&name).cloned());
+        let key = name_of(id).parse().ok().and_then(|name| self.cluster.configuration().key(&name).cloned());
         key.ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, format!("TSIG key with name '{id}' not found")))
     }
 }

@@ -40,7 +40,7 @@ pub(crate) const LIST_ANCHORS: ApiRequest<(), Vec<NegativeAnchor>> =
     get("/v1/resolver/negative-anchors", "The negative trust anchors that have not expired");
 
 pub(super) async fn list(State(shared): Ctx) -> Json<Vec<NegativeAnchor>> {
-    Json(NegativeAnchor::active(shared.cluster.decisions().tables(), wall_ms()).cloned().collect())
+    Json(NegativeAnchor::active(shared.cluster.configuration().tables(), wall_ms()).cloned().collect())
 }
 
 pub(crate) const ADD_ANCHOR: ApiRequest<AddNegativeAnchor, NegativeAnchor> =
@@ -63,8 +63,8 @@ pub(super) async fn add(
                        set resolver.validate false` ends the validation of all forwarders";
         return Err(ApiError::new(StatusCode::CONFLICT, message));
     }
-    let (decisions, now_ms) = (shared.cluster.decisions(), wall_ms());
-    let others = decisions.tables().all::<NegativeAnchor>().map(|row| row.value).filter(|it| it.domain != domain);
+    let (configuration, now_ms) = (shared.cluster.configuration(), wall_ms());
+    let others = configuration.tables().all::<NegativeAnchor>().map(|row| row.value).filter(|it| it.domain != domain);
     let (active, expired): (Vec<_>, Vec<_>) = others.partition(|anchor| now_ms < anchor.expires_ms);
     if active.len() >= MAX_ANCHORS {
         let message = format!("there are {MAX_ANCHORS} negative trust anchors already; remove one");

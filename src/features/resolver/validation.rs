@@ -97,7 +97,7 @@ impl ResolverFeature {
     /// The exemptions of this node's upstreams, with those that other members have stored.
     fn exemptions(&self) -> InheritedExemptions {
         let own = self.resolver.get().map_or_default(|resolver| resolver.exemptions_to_inherit());
-        let stored = InheritedExemptions::of(self.cluster.decisions().tables()).cloned().unwrap_or_default();
+        let stored = InheritedExemptions::of(self.cluster.configuration().tables()).cloned().unwrap_or_default();
         let routes = BTreeSet::from_iter(own.routes.into_iter().chain(stored.routes));
         InheritedExemptions { forwarders: own.forwarders || stored.forwarders, routes: Vec::from_iter(routes) }
     }

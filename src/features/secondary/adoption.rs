@@ -61,7 +61,7 @@ impl SecondaryFeature {
     /// Ends the transfers of a zone and of these member zones in one transaction. Then it removes the zone's DNSSEC records.
     pub(crate) async fn take_over(&self, origin: Name, members: &[Name], caller: &Caller) -> Result<Adopted, ApiError> {
         let (cluster, zones) = (&self.cluster, Arc::clone(&self.cluster.zones.load()));
-        if zones.get(&origin).is_none() && zones.state().decisions().mirror(&origin).is_some() {
+        if zones.get(&origin).is_none() && zones.state().configuration().mirror(&origin).is_some() {
             let message = format!("zone {origin} was not transferred yet; `grapevine zone mirror` shows why");
             return Err(ApiError::new(StatusCode::CONFLICT, message));
         }
@@ -100,7 +100,7 @@ impl SecondaryFeature {
     /// The part that removes a zone's secondary configuration and the notes about its primaries, if it has any.
     pub(super) fn removal_of_configuration(&self, origin: &Name) -> Option<Part> {
         let zones = self.cluster.zones.load();
-        let known = zones.state().decisions();
+        let known = zones.state().configuration();
         let is_noted = known.silent().contains_key(origin) || known.expired().contains(origin);
         (is_noted || is_configured(&zones, origin)).then(|| EntryChange::StopFollowing(origin.clone()).into())
     }

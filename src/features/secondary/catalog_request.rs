@@ -54,7 +54,7 @@ pub(crate) async fn catalog(
 
 /// Why a zone cannot become a catalog, or be removed as one. Both delete records: those below `zones`, or the whole zone.
 fn catalog_refusal(zones: &ClusterSnapshot, origin: &Name, is_kept: bool) -> Option<String> {
-    let is_catalog = zones.state().decisions().tables().get::<CatalogZone>(&origin.to_string()).is_some();
+    let is_catalog = zones.state().configuration().tables().get::<CatalogZone>(&origin.to_string()).is_some();
     let is_secondary = all_secondary_zones(zones).iter().any(|mirror| mirror.origin == *origin);
     let other = zones.get(origin).filter(|zone| !is_catalog && !has_version(zone));
     let member = zones.get(origin).filter(|_| is_kept && !is_catalog).and_then(|zone| foreign_member(zone));

@@ -42,7 +42,7 @@ impl Job for CatalogJob {
     const HAS_PUBLIC_ERRORS: bool = true;
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<Name> {
-        zones.state().decisions().catalogs().into_iter().collect()
+        zones.state().configuration().catalogs().into_iter().collect()
     }
 
     fn owner(&self, _: &Name) -> Owner {
@@ -65,7 +65,7 @@ impl Job for CatalogJob {
         }
         let zones = Arc::clone(&self.0.zones.load());
         *seen = Some((zones.generation(), Instant::now()));
-        let catalogs = zones.state().decisions().catalogs();
+        let catalogs = zones.state().configuration().catalogs();
         if !catalogs.contains(origin) {
             return Ok(LONGEST_PAUSE);
         }
@@ -97,7 +97,7 @@ async fn restore_properties(cluster: &Cluster, catalog: &Name, member: &Name) ->
 
 /// Restores the properties of zones that this node has just created by a deployment. Another deletion would otherwise lose them.
 pub(super) async fn restore_deployed(cluster: &Cluster, created: &[Name]) {
-    for catalog in cluster.decisions().catalogs() {
+    for catalog in cluster.configuration().catalogs() {
         for zone in created {
             if let Err(error) = restore_properties(cluster, &catalog, zone).await {
                 tracing::warn!(%catalog, %zone, %error, "the zone lacks its properties until the catalog's next update");
@@ -110,7 +110,7 @@ pub(super) async fn restore_deployed(cluster: &Cluster, created: &[Name]) {
 /// then remove records that the others still use for the next zone of that name.
 pub(super) async fn remove_deleted(cluster: &Cluster, deleted: &[&Name]) {
     let zones = Arc::clone(&cluster.zones.load());
-    for catalog in zones.state().decisions().catalogs() {
+    for catalog in zones.state().configuration().catalogs() {
         let parts = parts_of(&catalog, &zones);
         for (part, present) in parts.iter().filter_map(|part| Some((part, zones.get(part)?))) {
             let related = parts.iter().filter(|other| is_related(part, other));
@@ -143,7 +143,7 @@ type Members = BTreeMap<Name, Name>;
 
 /// The members of a catalog and of its overlays, by origin. An overlay lists the zones that exist only in its view.
 fn members_by_part(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZones) -> BTreeMap<Name, Members> {
-    let access = zones.state().decisions().access();
+    let access = zones.state().configuration().access();
     // Its holder gets no other zones.
     let reader = access.catalog_reader(origin);
     let is_listed = |zone: &&Arc<Zone>| {

@@ -93,7 +93,7 @@ pub(crate) async fn mirror(
 /// The configuration of a secondary zone: its own, also if a merge has left it without primaries, or that of its catalog.
 fn configuration_of(zones: &ClusterSnapshot, origin: &Name) -> Option<SecondaryZone> {
     let own = zones.state().tables().unchecked(&origin.to_string());
-    if own.is_some() || !zones.state().decisions().mirrors().any(|mirror| mirror.is_catalog) {
+    if own.is_some() || !zones.state().configuration().mirrors().any(|mirror| mirror.is_catalog) {
         return own;
     }
     all_secondary_zones(zones).into_iter().find(|member| member.origin == *origin)
@@ -140,7 +140,7 @@ impl SecondaryFeature {
 
     /// The secondary zones that were not refreshed, with the reasons. One node refreshes each of them.
     pub(crate) async fn not_refreshed(&self, node_status: &NodeStatus) -> Vec<MirrorState> {
-        if self.cluster.decisions().mirrors().next().is_none() {
+        if self.cluster.configuration().mirrors().next().is_none() {
             return Vec::new();
         }
         let answers = self.cluster.members.ask_all(node_status, FailingSecondaries).await;

@@ -30,7 +30,7 @@ struct Late<'s> {
 /// The notices about secondaries in `dns.also-notify` whose TSIG key does not exist.
 pub(super) fn missing_keys(settings: &SecondarySettings, zones: &ClusterSnapshot) -> Vec<Notice> {
     let notices = settings.also_notify.iter().filter_map(|secondary| {
-        let key = secondary.key.as_ref().filter(|key| zones.state().decisions().key(key).is_none())?;
+        let key = secondary.key.as_ref().filter(|key| zones.state().configuration().key(key).is_none())?;
         Some(Problem::MissingKey { key: key.clone(), secondary: secondary.address.to_string() }.says(format!(
             "NOTIFY messages to {} are unsigned, because the TSIG key {key} does not exist; run `grapevine tsig add {key}`, \
              or correct dns.also-notify",
@@ -42,8 +42,8 @@ pub(super) fn missing_keys(settings: &SecondarySettings, zones: &ClusterSnapshot
 
 /// The notices about zones that were not refreshed, and about those that nothing refreshes, at a time since 1970.
 pub(crate) fn mirror_notices(not_refreshed: &[MirrorState], zones: &ClusterSnapshot, now: Duration) -> Vec<String> {
-    let decisions = zones.state().decisions();
-    let (silent, expired) = (decisions.silent(), decisions.expired());
+    let configuration = zones.state().configuration();
+    let (silent, expired) = (configuration.silent(), configuration.expired());
     let left = |zone: &Zone| {
         let since = silent.get(zone.origin()).and_then(|since| since.last());
         let since = since.map_or(now, |since| Duration::from_secs(*since));
@@ -79,7 +79,7 @@ pub(crate) fn mirror_notices(not_refreshed: &[MirrorState], zones: &ClusterSnaps
             named(&abandoned.iter().collect::<Vec<_>>())
         ));
     }
-    let catalogs = decisions.mirrors().filter(|it| it.is_catalog).filter_map(|it| zones.get(&it.origin));
+    let catalogs = configuration.mirrors().filter(|it| it.is_catalog).filter_map(|it| zones.get(&it.origin));
     for catalog in catalogs {
         let (origin, clashing) = (catalog.origin(), clashing_zones(zones, catalog));
         let own = Vec::from_iter(clashing.iter().filter(|zone| !is_reserved(zone)));
@@ -107,7 +107,7 @@ pub(crate) fn mirror_notices(not_refreshed: &[MirrorState], zones: &ClusterSnaps
 /// The secondary zones whose primaries have not answered for longer than two refresh attempts take, at a time since
 /// 1970.
 pub(crate) fn long_silent(zones: &ClusterSnapshot, now: Duration) -> Vec<MirrorState> {
-    let silent = zones.state().decisions().silent();
+    let silent = zones.state().configuration().silent();
     if silent.is_empty() {
         return Vec::new();
     }

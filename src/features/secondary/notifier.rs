@@ -158,7 +158,7 @@ impl Notifier {
     fn gets_zone(&self, Recipient { zone, secondary, key }: &Recipient, is_name_server: bool) -> bool {
         let (served, origin) = (self.served.load(), zone.without_view());
         let (access, requester) =
-            (served.state().decisions().access(), Requester { key: key.clone(), address: secondary.ip() });
+            (served.state().configuration().access(), Requester { key: key.clone(), address: secondary.ip() });
         let rule = access.rule_for(&requester, ClientAction::Transfer, &origin);
         // The key of `zone publish` is for the published zones only.
         let is_limited = key.as_ref().is_some_and(|key| access.catalog_reader(key).is_some());
@@ -280,7 +280,8 @@ impl Notifier {
         let message = match &recipient.key {
             // `status` reports a missing key.
             Some(key) => {
-                let signed = self.served.load().state().decisions().access().sign(key, &message, unix_time().as_secs());
+                let signed =
+                    self.served.load().state().configuration().access().sign(key, &message, unix_time().as_secs());
                 if signed.is_some() {
                     self.audit.used(CredentialKind::Key, &key.to_string(), recipient.secondary.ip());
                 }

@@ -333,7 +333,7 @@ impl Timeouts {
     /// Connects to the unreachable primaries until they respond, so that no zone has to wait for them.
     pub(super) async fn probe(&self, cluster: &Cluster) {
         let probe = |primary: SocketAddr| async move {
-            let is_configured = cluster.decisions().mirrors().any(|zone| zone.primaries.contains(&primary));
+            let is_configured = cluster.configuration().mirrors().any(|zone| zone.primaries.contains(&primary));
             if !is_configured || !connect_within(PROBE_TIME, primary).await.is_err_and(|error| error.is_timeout()) {
                 self.0.lock().retain(|(address, _), _| *address != primary);
             }

@@ -62,7 +62,7 @@ impl Refresher {
             return Err(RefreshError::Displaced);
         }
         // Like BIND, the cluster takes any version of a zone that has expired.
-        let is_expired = self.cluster.decisions().expired().contains(&mirror.origin);
+        let is_expired = self.cluster.configuration().expired().contains(&mirror.origin);
         let begins_anew = begins_anew || is_expired;
         let Some((Received { zone, left_out }, from)) = self.newest(mirror, begins_anew).await? else {
             return Ok(Refreshed::default());
@@ -84,7 +84,7 @@ impl Refresher {
         begins_anew: bool,
     ) -> Result<Option<(Received, SocketAddr)>, RefreshError> {
         let key =
-            |name: &Name| self.cluster.decisions().key(name).cloned().ok_or(RefreshError::UnknownKey(name.clone()));
+            |name: &Name| self.cluster.configuration().key(name).cloned().ok_or(RefreshError::UnknownKey(name.clone()));
         let (origin, key) = (&mirror.origin, mirror.key.as_ref().map(key).transpose()?);
         let served = self.cluster.zones.load().get(origin).filter(|_| !begins_anew).cloned();
         let (mut newest, mut has_answer, mut problems) = (None::<(Received, SocketAddr)>, false, Vec::new());
@@ -154,8 +154,8 @@ impl Refresher {
 
     /// Keeps the zones that another consumed catalog lists by now. The order in which catalogs arrive does not matter.
     async fn find_elsewhere(&self, update: &mut CatalogUpdate, left: &Name, look_at: &mut Vec<(Name, bool)>) {
-        let decisions = self.cluster.decisions();
-        for other in decisions.mirrors().filter(|other| other.is_catalog && other.origin != *left) {
+        let configuration = self.cluster.configuration();
+        for other in configuration.mirrors().filter(|other| other.is_catalog && other.origin != *left) {
             // A broken catalog is not served, but shows which zones its primary wants to keep.
             match self.newest(&SecondaryZone { is_catalog: false, ..other.clone() }, false).await {
                 Ok(Some((Received { zone, .. }, _))) => {

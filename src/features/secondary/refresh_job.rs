@@ -138,16 +138,16 @@ impl RefreshJob {
 
     /// How long no primary of a zone has answered, according to the node that has refreshed it so far.
     fn silence(&self, zone: &Name) -> Duration {
-        let decisions = self.refresher.cluster.decisions();
-        let since = decisions.silent().get(zone).and_then(|since| since.last().copied());
+        let configuration = self.refresher.cluster.configuration();
+        let since = configuration.silent().get(zone).and_then(|since| since.last().copied());
         since.map_or(Duration::ZERO, |since| unix_time().saturating_sub(Duration::from_secs(since)))
     }
 
     /// Records for all nodes how long no primary of a zone has answered, and whether the zone has expired as a result
     /// (RFC 1034 §4.3.5).
     fn note_silence(&self, zone: &Name, silence: Option<Duration>, is_expired: bool) {
-        let decisions = self.refresher.cluster.decisions();
-        let noted = decisions.silent().get(zone).into_iter().flatten();
+        let configuration = self.refresher.cluster.configuration();
+        let noted = configuration.silent().get(zone).into_iter().flatten();
         let noted: Vec<String> = noted.map(|since| format!("{zone} {since}")).collect();
         match silence {
             Some(silence) if noted.is_empty() => {
@@ -157,7 +157,7 @@ impl RefreshJob {
             None if !noted.is_empty() => self.configure(SharedFactKind::Silent, noted, Vec::new()),
             _ => {}
         }
-        let was_expired = decisions.expired().contains(zone);
+        let was_expired = configuration.expired().contains(zone);
         if is_expired && !was_expired {
             tracing::error!(%zone, "no primary of a secondary zone has answered until it expired; queries get SERVFAIL");
             self.configure(SharedFactKind::Expired, Vec::new(), vec![zone.to_string()]);
@@ -198,7 +198,7 @@ impl Job for RefreshJob {
     }
 
     fn owner(&self, zone: &SecondaryZone) -> Owner {
-        let is_silent = self.refresher.cluster.decisions().silent().contains_key(&zone.origin);
+        let is_silent = self.refresher.cluster.configuration().silent().contains_key(&zone.origin);
         if is_silent { Owner::Ready } else { Owner::hashed(&zone.origin) }
     }
 

@@ -16,7 +16,7 @@ const MAX_WARNINGS: usize = 100;
 /// Refuses to delete a member of a consumed catalog, unless the catalog is deleted with it.
 pub(super) fn refusal(zones: &ClusterSnapshot, parts: &[Part]) -> Option<ApiError> {
     let deleted = BTreeSet::from_iter(parts.iter().filter_map(Part::deleted));
-    let is_catalog = |zone: &&&Name| zones.state().decisions().mirror(zone).is_some_and(|mirror| mirror.is_catalog);
+    let is_catalog = |zone: &&&Name| zones.state().configuration().mirror(zone).is_some_and(|mirror| mirror.is_catalog);
     let unlisted = BTreeSet::from_iter(deleted.iter().filter(is_catalog).flat_map(|it| dependent_members(zones, it)));
     let (catalog_of, mut others) = (catalog_lookup(zones), deleted.iter().filter(|zone| !unlisted.contains(zone)));
     let (origin, catalog) = others.find_map(|origin| Some((origin, catalog_of(origin)?)))?;
@@ -30,7 +30,7 @@ pub(super) fn refusal(zones: &ClusterSnapshot, parts: &[Part]) -> Option<ApiErro
 pub(super) fn of_deletions(effect @ Effect { before, zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
     let catalog_of = catalog_lookup(zones);
     let warning = |zone: &Name| {
-        if zones.state().decisions().catalogs().contains(zone) {
+        if zones.state().configuration().catalogs().contains(zone) {
             return Some(format!(
                 "the catalog {zone} returns without its properties; `grapevine zone catalog {zone} --remove` ends it"
             ));
@@ -41,7 +41,7 @@ pub(super) fn of_deletions(effect @ Effect { before, zones, .. }: &Effect<'_>) -
                  `grapevine zone adopt` and then `grapevine zone rollback`"
             ));
         }
-        before.state().decisions().mirror(zone).filter(|mirror| mirror.is_catalog)?;
+        before.state().configuration().mirror(zone).filter(|mirror| mirror.is_catalog)?;
         let member = dependent_members(before, zone).into_iter().find(|member| zones.get(member).is_some())?;
         Some(format!("its members, such as {member}, are still served, but not refreshed; adopt or remove them"))
     };

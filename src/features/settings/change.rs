@@ -142,10 +142,10 @@ pub(crate) const UNDO_SETTING: ApiRequest<UndoSetting, ChangedSetting> =
 
 pub(crate) async fn undo(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<ChangedSetting>, ApiError> {
     let UndoSetting { key, accept_loss } = read(&body)?;
-    let decisions = shared.cluster.decisions();
+    let configuration = shared.cluster.configuration();
     // Earlier releases also noted commands that changed nothing.
     let changes_something = |entry: &&SettingChange| entry.is_difference() || entry.change.value != entry.change.before;
-    let last = decisions.settings().stored(key.as_deref()).find(changes_something).ok_or_else(|| {
+    let last = configuration.settings().stored(key.as_deref()).find(changes_something).ok_or_else(|| {
         let what = key.as_deref().unwrap_or("a setting");
         ApiError::new(StatusCode::NOT_FOUND, format!("nobody has changed {what} for the cluster"))
     })?;
@@ -173,7 +173,7 @@ impl SettingsFeature {
     pub(crate) fn undone(&self, entry: &SettingChange, present: Option<&String>) -> Option<Option<String>> {
         let ClusterSetting { key, changed_ms, node, .. } = &entry.change;
         // The value that this change has overtaken was not undone.
-        if let Some(RivalSettings { counts, overtaken }) = self.cluster.decisions().settings().rival(key)
+        if let Some(RivalSettings { counts, overtaken }) = self.cluster.configuration().settings().rival(key)
             && (counts.changed_ms, &counts.node) == (*changed_ms, node)
             && (overtaken.is_single() || overtaken.value.is_none())
         {
@@ -182,7 +182,7 @@ impl SettingsFeature {
         let from_default = || entry.starting_from(self.default_of(key).unwrap_or_else(|| list(&[])));
         let value = entry.undone(present).or_else(|| from_default()?.undone(present))?;
         // Another user has removed these too, and has not undone that.
-        let removed = self.cluster.decisions().tables().removed_twice::<Setting>(key);
+        let removed = self.cluster.configuration().tables().removed_twice::<Setting>(key);
         let mut restored = elements(value.as_deref()).into_iter().flatten();
         (!restored.any(|element| removed.contains(&serde_json::Value::String(element).to_string()))).then_some(value)
     }
@@ -199,7 +199,7 @@ impl SettingsFeature {
 
     /// The cluster's value of a setting, as the nodes use it.
     pub(crate) fn value_of_cluster(&self, key: &str) -> Option<String> {
-        self.usable_value(self.cluster.decisions().settings(), key)
+        self.usable_value(self.cluster.configuration().settings(), key)
     }
 
     pub(super) fn usable_value(&self, log: SettingLog<'_>, key: &str) -> Option<String> {
@@ -269,8 +269,8 @@ impl SettingsFeature {
             let message = format!("the value of {key} is longer than {MAX_VALUE} bytes; set it in the nodes' files");
             return Err(unprocessable(message));
         }
-        let decisions = self.cluster.decisions();
-        let log = decisions.settings();
+        let configuration = self.cluster.configuration();
+        let log = configuration.settings();
         let last = log.last(key);
         let is_known = self.settings.known().iter().any(|(known, _)| *known == key);
         let (validator, mut value, mut losses) = (self.validator.get().and_then(Weak::upgrade), None, Vec::new());
@@ -289,7 +289,7 @@ impl SettingsFeature {
         let node_status = self.cluster.node_status().await;
         check_level(key, value.as_deref(), node_status.level)?;
         let (who, node) = (caller.who().to_owned(), node_status.name.clone());
-        let changed_ms = decisions.tables().next_change_ms(wall_ms());
+        let changed_ms = configuration.tables().next_change_ms(wall_ms());
         let change = ClusterSetting { key: key.to_owned(), value, before, changed_ms, who, node, unites: true };
         if change.value == change.before && log.rival(key).is_none() && stored == change.before {
             // A note about nothing would be undone instead of the last change.

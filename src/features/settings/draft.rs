@@ -49,8 +49,8 @@ impl SettingDraft {
 impl SettingsFeature {
     /// A draft that begins with the present value.
     pub(crate) fn draft(&self, key: &str) -> SettingDraft {
-        let decisions = self.cluster.decisions();
-        let (before, stored) = (self.usable_value(decisions.settings(), key), decisions.settings().value(key));
+        let configuration = self.cluster.configuration();
+        let (before, stored) = (self.usable_value(configuration.settings(), key), configuration.settings().value(key));
         // Clients lose what this node gives them now. That can be an earlier value, or none.
         let own = self.settings.own().iter().find(|own| own.key == key && own.source != ValueSource::Node).cloned();
         let used = own.map_or(before.clone(), |own| own.value.filter(|_| own.source == ValueSource::Cluster));

@@ -18,7 +18,7 @@ pub(super) fn newly_hidden_routes(Effect { before, zones, edits, .. }: &Effect<'
     let removes_ns = |change: &Change| !matches!(change, Change::Add(_)) && change.rtype() == Some(RecordType::NS);
     let hiding = edits.iter().filter(|edit| edit.is_created || edit.changes.iter().any(removes_ns));
     let origins = BTreeSet::from_iter(hiding.map(|edit| edit.zone.origin()));
-    let settings = (!origins.is_empty()).then(|| zones.state().decisions().settings());
+    let settings = (!origins.is_empty()).then(|| zones.state().configuration().settings());
     let routes = settings.and_then(|it| it.usable_value("resolver.routes", |_| true));
     let hidden = |zones| hidden_routes(strings(routes.as_deref()), zones, |origin| origins.contains(origin));
     let known = hidden(before);

@@ -67,8 +67,8 @@ pub const SETTINGS: ApiRequest<(), SettingsReport> =
 pub(crate) async fn settings(State(shared): Ctx, caller: Caller) -> Json<SettingsReport> {
     let node_status = shared.cluster.node_status().await;
     let (nodes, silent) = shared.settings_of_nodes(&node_status).await;
-    let decisions = shared.cluster.decisions();
-    let log = decisions.settings();
+    let configuration = shared.cluster.configuration();
+    let log = configuration.settings();
     let own = shared.settings.own();
     let known = shared.settings.known();
     let keys: BTreeSet<&str> = known.iter().map(|(key, _)| *key).collect();
@@ -93,8 +93,8 @@ pub const SETTINGS_LOG: ApiRequest<(), Vec<ClusterSetting>> =
     get("/v1/settings/log", "The changes of the cluster's settings, the newest first");
 
 pub(crate) async fn log(State(shared): Ctx, caller: Caller) -> Json<Vec<ClusterSetting>> {
-    let decisions = shared.cluster.decisions();
-    Json(decisions.settings().changes().into_iter().map(|change| shown_change(&caller, change)).collect())
+    let configuration = shared.cluster.configuration();
+    Json(configuration.settings().changes().into_iter().map(|change| shown_change(&caller, change)).collect())
 }
 
 /// A value as a client may see it. Only administrators get the secrets in URLs.

@@ -35,8 +35,8 @@ impl ConfigurationConflict {
 impl SettingsFeature {
     /// All conflicts in the tables.
     pub(crate) fn configuration_conflicts(&self, caller: &Caller) -> Vec<ConfigurationConflict> {
-        let decisions = self.cluster.decisions();
-        let tables = decisions.tables();
+        let configuration = self.cluster.configuration();
+        let tables = configuration.tables();
         let of_row = |(trouble, id): (Trouble, &RowId)| ConfigurationConflict {
             kind: tables.schema(id).noun.to_owned(),
             name: caller.has(tables.schema(id).read_by).then(|| id.key.clone()),
@@ -49,15 +49,16 @@ impl SettingsFeature {
         };
         let rows = [Trouble::Conflict, Trouble::Invalid]
             .into_iter()
-            .flat_map(|trouble| decisions.tables().with_trouble(trouble).map(move |id| (trouble, id)));
-        rows.map(of_row).chain(self.setting_conflicts(decisions.settings()).into_iter().map(of_setting)).collect()
+            .flat_map(|trouble| configuration.tables().with_trouble(trouble).map(move |id| (trouble, id)));
+        rows.map(of_row).chain(self.setting_conflicts(configuration.settings()).into_iter().map(of_setting)).collect()
     }
 
     /// The problems for the status. It is public, so rows are only counted.
     pub(crate) fn table_problems(&self) -> Vec<String> {
-        let decisions = self.cluster.decisions();
-        let tables = decisions.tables();
-        let mut problems = Vec::from_iter(self.setting_conflicts(decisions.settings()).into_iter().map(|(_, why)| why));
+        let configuration = self.cluster.configuration();
+        let tables = configuration.tables();
+        let mut problems =
+            Vec::from_iter(self.setting_conflicts(configuration.settings()).into_iter().map(|(_, why)| why));
         problems.extend(counted(tables, &[Trouble::Conflict, Trouble::Invalid]).map(|(noun, count)| {
             format!("concurrent changes conflict for {count} of the {noun}s; `grapevine conflict list` lists them")
         }));

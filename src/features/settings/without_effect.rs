@@ -47,7 +47,7 @@ impl SettingsFeature {
     /// The warning about a device or a TSIG key in a value that does not exist yet.
     pub(super) fn awaited(&self, ClusterSetting { key, value, .. }: &ClusterSetting) -> Option<String> {
         let (zones, mut elements) = (self.served.0.load(), strings(value.as_deref()));
-        let (blocking, decisions) = (zones.state().blocking(), zones.state().decisions());
+        let (blocking, configuration) = (zones.state().blocking(), zones.state().configuration());
         let (element, why) = match key.as_str() {
             "queries.ignore-clients" => (
                 elements.find(|text| GroupMember::read(text).is_some_and(|it| blocking.is_unknown_device(&it)))?,
@@ -56,7 +56,7 @@ impl SettingsFeature {
             "dns.also-notify" => {
                 let key_of = |text: &String| text.parse::<SecondaryAddress>().ok()?.key;
                 (
-                    elements.find(|text| key_of(text).is_some_and(|name| decisions.key(&name).is_none()))?,
+                    elements.find(|text| key_of(text).is_some_and(|name| configuration.key(&name).is_none()))?,
                     "there is no such TSIG key; `grapevine tsig add` adds one",
                 )
             }
@@ -68,7 +68,7 @@ impl SettingsFeature {
 
 /// The message about the first new element that matches nothing. `zones` are the served ones.
 fn unmatched(key: &str, value: Option<&str>, before: Option<&str>, zones: &ClusterSnapshot) -> Option<String> {
-    let setting = |other: &str| zones.state().decisions().settings().usable_value(other, |_| true);
+    let setting = |other: &str| zones.state().configuration().settings().usable_value(other, |_| true);
     let value_of = |other: &str| if other == key { value.map(str::to_owned) } else { setting(other) };
     if matches!(key, "resolver.dns64" | "resolver.no-ipv6")
         && value_of("resolver.no-ipv6").as_deref() == Some("true")

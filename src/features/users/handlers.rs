@@ -60,7 +60,7 @@ pub(crate) const USERS: ApiRequest<(), Vec<UserReport>> = get("/v1/people", "The
 
 pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<UserReport>> {
     let uses = shared.access.credential_uses().await;
-    let decisions = shared.cluster.decisions();
+    let configuration = shared.cluster.configuration();
     let zones = shared.cluster.zones.load();
     let origins = zones.ordinary_origins();
     let report = |user: Row<'_, User>| {
@@ -68,11 +68,11 @@ pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<UserReport>> {
         // Another password does not make another user.
         let last_use = uses.last(CredentialKind::Person, &user.name, None);
         let (name, rights) = (user.name.clone(), user.rights.clone());
-        let has_conflict = decisions.tables().has_trouble::<User>(&user.key(), Trouble::Conflict);
+        let has_conflict = configuration.tables().has_trouble::<User>(&user.key(), Trouble::Conflict);
         let warning = rights.scope.warning(&origins);
         UserReport { name, rights, made, last_use, unknown_on: uses.silent.clone(), has_conflict, warning }
     };
-    let mut users: Vec<UserReport> = decisions.tables().all().map(report).collect();
+    let mut users: Vec<UserReport> = configuration.tables().all().map(report).collect();
     users.sort_by(|a, b| a.name.cmp(&b.name));
     users.dedup_by(|a, b| (&a.name, &a.rights) == (&b.name, &b.rights));
     Json(users)
@@ -136,7 +136,7 @@ impl UsersFeature {
             let user = User { name, rights, hash: hash.unwrap_or_default() };
             return self.transactions.commit_config(caller, RowChange::insert(&user).into(), None).await;
         }
-        if self.cluster.decisions().user(&name).is_none() {
+        if self.cluster.configuration().user(&name).is_none() {
             let unknown = ApiError::new(StatusCode::NOT_FOUND, format!("there is no user {name}"));
             let removal = Removal::UserEntry { name, rights: rights.map(|rights| rights.to_string()), hash };
             return self.access.revoke_elsewhere(removal, caller).await.ok_or(unknown);

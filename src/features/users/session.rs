@@ -87,7 +87,7 @@ impl UsersFeature {
             reads_settings: may(Needs::PolicyReader),
             sees_queries: may(Needs::QueryReader),
             is_admin: may(Needs::Admin),
-            has_people: self.cluster.decisions().tables().all::<User>().next().is_some(),
+            has_people: self.cluster.configuration().tables().all::<User>().next().is_some(),
             takes_passwords: caller.is_protected(),
             page: self.assets.release.clone(),
         }
@@ -119,7 +119,7 @@ impl UsersFeature {
             refusal.headers_mut().insert(header::RETRY_AFTER, seconds.into());
             return Err(refusal);
         }
-        let users: Vec<User> = self.cluster.decisions().users_named(name).cloned().collect();
+        let users: Vec<User> = self.cluster.configuration().users_named(name).cloned().collect();
         let check = move || match users.is_empty() {
             true => is_right(&password, None).then_some(None)?,
             false => users.into_iter().find(|user| is_right(&password, Some(&user.hash))),
@@ -145,7 +145,7 @@ impl UsersFeature {
     /// Starts a session in the client's browser, or renews the one with this login time.
     fn begin_session(&self, user: &User, caller: &Caller, login_ms: Option<u64>) -> Response {
         let now_ms = wall_ms();
-        let login_ms = login_ms.unwrap_or_else(|| self.cluster.decisions().next_login_ms(&user.name, now_ms));
+        let login_ms = login_ms.unwrap_or_else(|| self.cluster.configuration().next_login_ms(&user.name, now_ms));
         let session = self.logins.sessions.begin(user, login_ms, now_ms / 1000, self.keys.is_secret());
         let Some(session) = session else { return ApiError::stopping().into_response() };
         with_cookie(&session, Json(self.session_of(&caller.with_user(user))))
@@ -162,7 +162,7 @@ pub(crate) const SESSION: ApiRequest<(), SessionReport> = get("/v1/session", "Th
 
 /// Reports the client's permissions, and renews a session that is in use.
 pub(crate) async fn session(State(shared): Ctx, caller: Caller) -> Response {
-    match shared.cluster.decisions().user(caller.who()).filter(|_| caller.has_old_session()) {
+    match shared.cluster.configuration().user(caller.who()).filter(|_| caller.has_old_session()) {
         Some(user) => shared.begin_session(user, &caller, caller.login_ms()),
         None => ([(header::CACHE_CONTROL, "no-store")], Json(shared.session_of(&caller))).into_response(),
     }
@@ -205,7 +205,7 @@ pub(crate) const CHANGE_PASSWORD: ApiRequest<NewPassword, SessionReport> =
 /// Changes the password of the logged-in user. Its other sessions end.
 pub(crate) async fn change_password(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Response, ApiError> {
     let NewPassword { old, new } = read(&body)?;
-    let is_user = shared.cluster.decisions().user(caller.who()).is_some();
+    let is_user = shared.cluster.configuration().user(caller.who()).is_some();
     if !is_user || caller.address().is_none() {
         return Err(ApiError::new(StatusCode::FORBIDDEN, "log in with your current password first"));
     }

@@ -71,7 +71,7 @@ pub(crate) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Resu
     let secret = PREFIX.to_owned() + &BASE64URL_NOPAD.encode(&random::<[u8; 32]>());
     let token = Token::new(name, scope, &secret);
     shared.transactions.commit_config(&caller, RowChange::insert(&token).into(), None).await?;
-    let made = shared.cluster.decisions().tables().find::<Token>(&token.hash).and_then(|row| MadeBy::of(&row));
+    let made = shared.cluster.configuration().tables().find::<Token>(&token.hash).and_then(|row| MadeBy::of(&row));
     let Token { name, scope, .. } = token;
     let warning = scope.warning(&shared.cluster.zones.load().ordinary_origins());
     Ok(Json(TokenReport { name, warning, scope, token: Some(secret), made, last_use: None, unknown_on: Vec::new() }))
@@ -88,7 +88,7 @@ pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<TokenReport>> {
         let warning = scope.warning(&[]);
         TokenReport { name, scope, token: None, made, last_use, unknown_on: uses.silent.clone(), warning }
     };
-    Json(shared.cluster.decisions().tables().all().map(report).collect())
+    Json(shared.cluster.configuration().tables().all().map(report).collect())
 }
 
 pub(crate) const REMOVE_TOKEN: ApiRequest<String, ()> = post_body("/v1/tokens/remove", "Revoke a token");

@@ -124,8 +124,8 @@ impl ViewsFeature {
     ) -> Result<Vec<Part>, ApiError> {
         let networks = networks.iter().map(|text| parse_network(text, warnings)).collect::<Result<_, _>>()?;
         let view = View { name: name.clone(), networks };
-        let decisions = self.cluster.decisions();
-        let before = decisions.tables().get::<View>(name.as_str()).map_or(0, |row| row.networks.len());
+        let configuration = self.cluster.configuration();
+        let before = configuration.tables().get::<View>(name.as_str()).map_or(0, |row| row.networks.len());
         if verb == ViewVerb::Add && added.insert(name.clone()) && self.leftovers().contains(&name) {
             let text =
                 format!("the view gets records of an earlier view {name}; `grapevine view show {name}` lists them");
@@ -142,7 +142,7 @@ impl ViewsFeature {
                 ));
             }
             ViewVerb::Delete => {
-                let rules = decisions.rules().into_iter().filter(|rule| rule.ends_with(&format!(" view={name}")));
+                let rules = configuration.rules().into_iter().filter(|rule| rule.ends_with(&format!(" view={name}")));
                 warnings.extend(
                     WarningCode::AffectsClients.all(
                         rules.map(|rule| format!("the client of the access rule `{rule}` is refused from now on")),

@@ -69,7 +69,7 @@ pub(super) async fn set(
     let origins = (private || was_private).then(|| origin.clone());
     let change = EntryChange::Rows(ZonePrivacy::changes(origins, private, zones.state().tables()));
     let members = shared.transactions.commit_config(&caller, change, Some(ALL_MEMBERS)).await?;
-    let rules = shared.cluster.decisions().access().query_rules(&origin).map(ToString::to_string).collect();
+    let rules = shared.cluster.configuration().access().query_rules(&origin).map(ToString::to_string).collect();
     Ok((members, Json(PrivacyReport { origin, private, rules })))
 }
 
@@ -101,7 +101,7 @@ fn obstacle(zones: &ClusterSnapshot, origin: &Name, older: &[&str]) -> Option<St
     if !zones.allows(origin, ZoneOperation::Answer) {
         return Some("it is no ordinary zone, and answers only the clients that may transfer it".to_owned());
     }
-    let catalog = zones.state().decisions().access().publishing_key(origin)?.to_string();
+    let catalog = zones.state().configuration().access().publishing_key(origin)?.to_string();
     let name = catalog.trim_end_matches(".catalog.invalid.");
     Some(format!("it is published to {name}; withdraw it first with `grapevine zone publish {name} {origin} --remove`"))
 }

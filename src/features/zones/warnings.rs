@@ -82,8 +82,8 @@ pub(crate) fn shared_ttl(owner: &Name, rtype: &str, others: usize, [old, new]: [
 impl ZonesFeature {
     /// The warning about a new zone that is private, and refuses all clients.
     pub(super) fn without_rules(&self, ZoneEffect { zone, is_created, .. }: &ZoneEffect<'_>) -> Vec<Diagnostic> {
-        let (decisions, origin) = (self.cluster.decisions(), zone.origin().without_view());
-        let access = decisions.access();
+        let (configuration, origin) = (self.cluster.configuration(), zone.origin().without_view());
+        let access = configuration.access();
         let is_closed = *is_created && access.private.contains(&origin) && access.query_rules(&origin).next().is_none();
         WarningCode::Pending.about(zone.origin(), is_closed.then(|| without_clients(&origin)))
     }

@@ -103,7 +103,13 @@ impl ClientAnswers {
     pub fn is_local_only(&self, view: Option<&ViewName>, name: &Name) -> bool {
         let now = self.0.now();
         let OwnSources { zones, server } = now.sources();
-        zones.state().decisions().local().find(&server.local, view, name.as_wire(), RecordType::A).only_from.is_some()
+        zones
+            .state()
+            .configuration()
+            .local()
+            .find(&server.local, view, name.as_wire(), RecordType::A)
+            .only_from
+            .is_some()
     }
 
     /// The node's settings for answers, without the names of devices.

@@ -108,7 +108,7 @@ impl Updates {
 
     /// The present keys and rules.
     pub fn access(&self) -> Arc<Access> {
-        Arc::clone(self.zones.load().state().decisions().access())
+        Arc::clone(self.zones.load().state().configuration().access())
     }
 
     /// The members to wait for from now on.
@@ -202,10 +202,10 @@ impl Updates {
     /// Finds a secondary zone. Reading large catalogs is slow, and any client can send a NOTIFY, so that is paced.
     fn secondary(&self, zone: &Name) -> Option<SecondaryZone> {
         let zones = self.zones.load();
-        if let Some(mirror) = zones.state().decisions().mirror(zone) {
+        if let Some(mirror) = zones.state().configuration().mirror(zone) {
             return Some(mirror.clone());
         }
-        let catalogs = zones.state().decisions().mirrors().filter(|mirror| mirror.is_catalog);
+        let catalogs = zones.state().configuration().mirrors().filter(|mirror| mirror.is_catalog);
         let catalogs = Vec::from_iter(catalogs.map(|it| (it.clone(), zones.get(&it.origin).map(|it| it.soa().serial))));
         let (mut known, began) = (self.secondaries.lock(), Instant::now());
         if catalogs != known.catalogs || Some(began) >= known.next_read {
@@ -247,7 +247,7 @@ impl Updates {
     /// Checks an update against the rules. If they select a view, the result is an update of its overlay.
     fn authorize(&self, update: ZoneUpdate, requester: &Requester) -> Result<ZoneUpdate, UpdateFailure> {
         let (ZoneUpdate { zone, mut prerequisites, mut changes, serial }, zones) = (update, self.zones.load());
-        let access = zones.state().decisions().access();
+        let access = zones.state().configuration().access();
         let view = access.view_for_update(requester, &zone, &changes);
         let unknown = || (Rcode::NOTAUTH, format!("{zone} is not a zone of this server"));
         let is_internal = matches!(zones.kind_of(&zone), ZoneKind::Metazone | ZoneKind::Overlay);

@@ -62,11 +62,11 @@ fn a_change_of_any_kind_is_listed_and_taken_back() {
     assert!(restored.contains("taken back: zone shop.test. deleted"), "{restored}");
     until("the zone again", || addresses("later.shop.test.") == ["192.0.2.8"]);
 
-    // Decisions about the cluster.
+    // Changes of the configuration.
     one.told(&["access", "add", "192.0.2.0/24 transfer all"]);
     one.told(&["settings", "set", "dns.rotate", "true"]);
     one.told(&["token", "add", "ci", "--scope", "read"]);
-    until("the decisions on the other node", || listed(two)[0].contains("token ci added: read"));
+    until("the configuration on the other node", || listed(two)[0].contains("token ci added: read"));
     assert!(listed(two)[1].starts_with("the cluster") && listed(two)[1].contains("dns.rotate = true"));
     let undone = two.told(&["undo", &number(two, "rule added")]);
     assert_eq!(undone, "taken back: rule added: 192.0.2.0/24 transfer all\n");

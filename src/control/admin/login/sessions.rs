@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use grapevine_configuration::access::EndedSessions;
-use grapevine_configuration::cluster_state::Decisions;
+use grapevine_configuration::cluster_state::Configuration;
 use grapevine_configuration::encryption::KeySealer;
 use grapevine_configuration::users::User;
 use grapevine_io::host::random;
@@ -69,7 +69,7 @@ impl Sessions {
     pub(crate) fn read<'d>(
         &self,
         header: &str,
-        decisions: &'d Decisions,
+        configuration: &'d Configuration,
         now_s: u64,
         is_secret: bool,
     ) -> Option<ValidSession<'d>> {
@@ -81,9 +81,9 @@ impl Sessions {
         let since_s: u64 = since_s.parse().ok()?;
         let login_ms = login_ms.parse().ok()?;
         let is_current = since_s <= now_s + CLOCKS_DIFFER_S && now_s.saturating_sub(since_s) < LIFETIME.as_secs();
-        let user = decisions.users_named(name).find(|user| user.password_id() == password)?;
+        let user = configuration.users_named(name).find(|user| user.password_id() == password)?;
         let is_old = now_s.saturating_sub(since_s) > RENEWED_AFTER.as_secs();
-        let is_valid = purpose == PURPOSE && is_current && !decisions.has_ended(&user.name, login_ms);
+        let is_valid = purpose == PURPOSE && is_current && !configuration.has_ended(&user.name, login_ms);
         is_valid.then_some(ValidSession { user, login_ms, is_old })
     }
 }

@@ -105,14 +105,17 @@ impl Gate {
     }
 
     fn identify(&self, request: &Request, peer: &Caller) -> Identity {
-        let decisions = self.cluster.decisions();
+        let configuration = self.cluster.configuration();
         if let Some(secret) = secret(request) {
-            return decisions.token(&Token::hash_of(secret)).cloned().map_or(Identity::UnknownToken, Identity::Token);
+            return configuration
+                .token(&Token::hash_of(secret))
+                .cloned()
+                .map_or(Identity::UnknownToken, Identity::Token);
         }
         let cookies = request.headers().get_all(header::COOKIE).iter().filter_map(|value| value.to_str().ok());
         let now_s = wall_ms() / 1000;
         let read =
-            |header| Some((self.logins.sessions.read(header, &decisions, now_s, self.keys.is_secret())?, header));
+            |header| Some((self.logins.sessions.read(header, &configuration, now_s, self.keys.is_secret())?, header));
         // A browser sends the cookie only where nobody reads along.
         match cookies.filter(|_| peer.is_protected()).find_map(read) {
             Some((session, header)) => Identity::User {
@@ -131,14 +134,14 @@ impl Gate {
         match identity.clone() {
             Identity::Nobody | Identity::UnknownToken => CredentialCheck::default(),
             Identity::Token(token) => {
-                CredentialCheck::new(move || zones.load().state().decisions().token(&token.hash) == Some(&token))
+                CredentialCheck::new(move || zones.load().state().configuration().token(&token.hash) == Some(&token))
             }
             Identity::User { user, cookies, .. } => {
                 let (logins, is_secret) = (Arc::clone(&self.logins), self.keys.is_secret());
                 CredentialCheck::new(move || {
                     let zones = zones.load();
                     let session =
-                        logins.sessions.read(&cookies, zones.state().decisions(), wall_ms() / 1000, is_secret);
+                        logins.sessions.read(&cookies, zones.state().configuration(), wall_ms() / 1000, is_secret);
                     session.is_some_and(|session| *session.user == user)
                 })
             }

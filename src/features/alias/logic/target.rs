@@ -60,7 +60,7 @@ pub fn alias_end(zones: &ClusterSnapshot, origin: &Name, alias: &Alias) -> Alias
 /// Whether only other views give a name this private address. An upstream that queries the cluster from inside such a view returns
 /// it, and an alias must not publish it.
 pub fn is_of_other_view(zones: &ClusterSnapshot, view: Option<&ViewName>, name: &Name, address: IpAddr) -> bool {
-    let (local, settings) = (zones.state().decisions().local(), LocalSettings::default());
+    let (local, settings) = (zones.state().configuration().local(), LocalSettings::default());
     let has_it = |view: Option<&ViewName>| {
         let entry = match OwnName::follow(zones, view, name, |entry| entry.addresses().is_empty()) {
             Some(OwnName::Found(_, entry)) => Some(entry),

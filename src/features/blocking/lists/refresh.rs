@@ -90,7 +90,7 @@ impl ListJob {
     fn input_of(&self, list: &Blocklist, zones: &ClusterSnapshot) -> ListInput {
         let file = file_of(&list.source).map(|(_, path)| path);
         let is_approved =
-            || zones.state().decisions().is_approved_file(&list.source) || self.inherited.contains(&list.source);
+            || zones.state().configuration().is_approved_file(&list.source) || self.inherited.contains(&list.source);
         let lacks_approval = file.is_some() && !is_approved();
         let modified = file.filter(|_| !lacks_approval).and_then(|file| std::fs::metadata(file).ok()?.modified().ok());
         let disabling = Arc::clone(&self.disabling.lock());
@@ -240,8 +240,9 @@ pub(crate) struct ApproveFilesJob {
 impl ApproveFilesJob {
     fn missing(&self, zones: &ClusterSnapshot) -> Vec<RowChange> {
         let sources = zones.state().blocking().lists.iter().map(|list| &list.source);
-        let missing = sources
-            .filter(|source| self.inherited.contains(*source) && !zones.state().decisions().is_approved_file(source));
+        let missing = sources.filter(|source| {
+            self.inherited.contains(*source) && !zones.state().configuration().is_approved_file(source)
+        });
         missing.map(|source| RowChange::put(&ListFile { source: source.clone() })).collect()
     }
 }

@@ -83,7 +83,7 @@ impl Planner<'_> {
     /// Restores the records of a deleted zone in the generated catalogs, if a node has removed them since. Those that the change itself
     /// has removed return with its edit.
     pub(super) async fn catalog_properties(&mut self, deletion: &HistoryEntry) -> Result<(), ApiError> {
-        for catalog in self.shared.cluster.decisions().catalogs() {
+        for catalog in self.shared.cluster.configuration().catalogs() {
             for (zone, additions) in removed_properties(&self.shared.cluster, &catalog, deletion).await? {
                 match self.plan.parts.iter_mut().find(|part| part.zone() == zone) {
                     Some(Part::Records { changes, .. }) => changes.extend(additions),

@@ -54,7 +54,7 @@ impl RecordedChange {
     /// Whether an entry only lists zones in a generated catalog that this undo has restored. Their deletion reverts it.
     pub(super) fn only_restores_members(&self, entry: &HistoryEntry, zones: &ClusterSnapshot) -> bool {
         if self.made.source.kind != ChangeKind::Undo
-            || !zones.state().decisions().catalogs().contains(&entry.zone.without_view())
+            || !zones.state().configuration().catalogs().contains(&entry.zone.without_view())
         {
             return false;
         }

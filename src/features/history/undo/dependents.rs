@@ -49,7 +49,7 @@ impl Planner<'_> {
     /// Refuses to restore the records of a view that does not exist.
     pub(super) fn check_restored_overlays(&self) -> Result<(), ApiError> {
         let (zones, restored) =
-            (self.shared.cluster.zones.load(), self.rows.removed(self.shared.cluster.decisions().tables()));
+            (self.shared.cluster.zones.load(), self.rows.removed(self.shared.cluster.configuration().tables()));
         let created = self.plan.parts.iter().filter(|part| matches!(part, Part::Restore(_) | Part::Create(_)));
         let mut views = created.filter_map(|part| part.zone().view());
         match views.find(|it| zones.views().position(it).is_none() && restored.get::<View>(it.as_str()).is_none()) {

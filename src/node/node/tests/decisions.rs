@@ -62,15 +62,17 @@ impl World {
         all.extend(blocking.devices.iter().map(|device| format!("device {}", device.name)));
         let names = zones.get(&name(POLICY_ZONE)).into_iter().flat_map(|zone| listed_names(zone));
         all.extend(names.map(|listed| listed.name));
-        let decisions = zones.state().decisions();
-        let tables = decisions.tables();
+        let configuration = zones.state().configuration();
+        let tables = configuration.tables();
         all.extend(tables.all::<TsigKey>().map(|key| format!("key {}", key.name)));
-        all.extend(decisions.rules().iter().map(|rule| format!("rule {rule}")));
+        all.extend(configuration.rules().iter().map(|rule| format!("rule {rule}")));
         all.extend(tables.all::<Token>().map(|token| format!("token {}", token.name)));
         all.extend(tables.all::<User>().map(|user| format!("person {}", user.name)));
-        all.extend(decisions.mirrors().map(|mirror| format!("mirror {}", mirror.origin)));
-        all.extend(decisions.catalogs().iter().map(|origin| format!("catalog {origin}")));
-        all.extend(strings(decisions.settings().value(SERVICE).as_deref()).map(|address| format!("address {address}")));
+        all.extend(configuration.mirrors().map(|mirror| format!("mirror {}", mirror.origin)));
+        all.extend(configuration.catalogs().iter().map(|origin| format!("catalog {origin}")));
+        all.extend(
+            strings(configuration.settings().value(SERVICE).as_deref()).map(|address| format!("address {address}")),
+        );
         all
     }
 }
@@ -205,7 +207,7 @@ impl World {
             AnyChange::Element { add, remove } => (add, remove),
         };
         let zones = self.snapshot(at);
-        let before = zones.state().decisions().settings().value(SERVICE);
+        let before = zones.state().configuration().settings().value(SERVICE);
         let kept = strings(before.as_deref()).filter(|element| Some(element) != remove.as_ref());
         let value = kept.chain(add.clone()).map(toml::Value::String).collect();
         let change = ClusterSetting {

@@ -76,7 +76,7 @@ impl World {
             let is_new = |owner: &Name| owner.to_string().starts_with("set") || owner.to_string().starts_with("ads");
             found.extend(zone.iter().map(|entry| entry.name()).filter(is_new).map(|owner| owner.to_string()));
         }
-        found.extend(zones.state().decisions().rules());
+        found.extend(zones.state().configuration().rules());
         found
     }
 }

@@ -20,7 +20,7 @@ use crate::view::{View, Views};
 
 /// See the module.
 #[derive(Clone, Debug)]
-pub struct Decisions {
+pub struct Configuration {
     tables: Tables,
     access: Arc<Access>,
     orphaned: OrphanedRules,
@@ -32,15 +32,15 @@ pub struct Decisions {
     expired: BTreeSet<Name>,
 }
 
-impl Decisions {
+impl Configuration {
     /// Those of an empty metazone.
-    pub(super) fn new(sealer: Arc<KeySealer>) -> Decisions {
+    pub(super) fn new(sealer: Arc<KeySealer>) -> Configuration {
         let (access, orphaned, local, views, revoked, silent, expired) = Default::default();
-        Decisions { tables: Tables::new(&TABLES, sealer), access, orphaned, local, views, revoked, silent, expired }
+        Configuration { tables: Tables::new(&TABLES, sealer), access, orphaned, local, views, revoked, silent, expired }
     }
 
     /// Those in a later version of the zones, and whether they differ. The cost depends on what has changed.
-    pub(super) fn after(&self, zones: &ZoneSet) -> (Decisions, bool) {
+    pub(super) fn after(&self, zones: &ZoneSet) -> (Configuration, bool) {
         let mut next = self.clone();
         let mut changed = next.tables.advance(zones.get(&metazone_name()));
         next.orphaned = self.orphaned.after(zones, &next.tables, &changed);
@@ -73,7 +73,7 @@ impl Decisions {
     }
 
     /// The same with further revocations. `None` if it has all of them.
-    pub(super) fn revoking(&self, revocations: &Revocations) -> Option<Decisions> {
+    pub(super) fn revoking(&self, revocations: &Revocations) -> Option<Configuration> {
         let mut revoked = self.revoked.clone();
         revoked.extend(revocations.pending(&self.tables));
         (revoked != self.revoked).then(|| {
