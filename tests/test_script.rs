@@ -71,6 +71,13 @@ fn a_failure_an_early_end_and_a_warning_each_fail_the_script() {
 }
 
 #[test]
+fn an_interrupted_script_does_not_report_success() {
+    let checkout = Checkout::new();
+    checkout.write("tests/releases/build.sh", "#!/bin/sh\n[ \"$1\" = --check ] || kill \"$PPID\"\n");
+    checkout.assert_outcome("", "println!()", false, "test result: FAILED");
+}
+
+#[test]
 fn the_mark_of_a_test_decides_whether_it_runs() {
     let checkout = Checkout::new();
     let marked = |marks: &str| format!("#[ignore = \"{marks}: a reason\"]\n");

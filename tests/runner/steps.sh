@@ -22,6 +22,8 @@ if tests/releases/build.sh --check; then has_history=true; fi
 started=0
 skipped=()
 failed_steps=()
+# The last line of a script sets it. A signal can end the script with the code 0.
+is_complete=false
 
 # step TITLE COMMAND...: runs the command, and prints its wall time and CPU time.
 step() {
@@ -113,6 +115,7 @@ finish() {
     if ((passed + failed != started)); then failed_steps+=("$((passed + failed)) of $started tests reported a result"); fi
     # A green CI run must not hide tests that the machine cannot run.
     if [[ -n ${CI:-} && ${skipped[*]} == *'need '@(root|a network)* ]]; then failed_steps+=('CI needs root and network namespaces'); fi
+    if ((code == 0)) && ! $is_complete; then failed_steps+=('the script was interrupted'); fi
     if ((${#failed_steps[@]})); then printf 'failed: %s\n' "${failed_steps[@]}" && code=$((code ? code : 1)); fi
     printf 'test result: %s. %d passed; %d failed; %d ignored\n' "$( ((code)) && echo FAILED || echo ok)" "$passed" "$failed" "${#skipped[@]}"
     exit "$code"
