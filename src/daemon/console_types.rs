@@ -71,5 +71,5 @@ fn the_scripts_are_checked_against_the_types_of_the_api() {
         std::fs::write(&path, &text).expect("the file can be written");
     }
     let known = std::fs::read_to_string(&path).expect("the file is there");
-    assert!(known == text, "the API has changed: UPDATE_GOLDEN=1 writes {}", path.display());
+    assert!(known == text, "the API has changed: `UPDATE_GOLDEN=1 scripts/check` writes {}", path.display());
 }

@@ -3,8 +3,9 @@
 //! The crate is pure: it uses no sockets, files, clocks or randomness. `docs/internals/replication.md` has the invariants.
 //!
 //! Where to change what:
-//! - Conflicts between concurrent edits: `statements`; for zones that are signed elsewhere, `whole`; for large
+//! - The records and the TTL that win a merge: `state` and `owner_state`; for zones that are signed elsewhere, `whole`; for large
 //!   blocklists, `list_versions`.
+//! - The listed conflicts between concurrent edits: `statements`.
 //! - Repairs of records after a merge: `revived` and `stranded`.
 //! - Zones from the files of a node that did not know its cluster: `yielding`.
 //! - The additions and removals of a deployment: `declare` and `marks`.

@@ -4,10 +4,10 @@
 //! They are validated when their edit is made, so each sees all earlier ones.
 //!
 //! ```text
-//! configuration the tables, with the index of TSIG keys and access rules
-//! entry_change  the commands that change them
-//! state         these and the blocking configuration
-//! snapshot      the state with its zones
+//! configuration  the tables, with the index of TSIG keys and access rules
+//! entry_change   the commands that change them
+//! state          these and the blocking configuration
+//! snapshot       the state with its zones
 //! ```
 
 mod change;

@@ -11,7 +11,7 @@
 //!
 //! Where to change what:
 //! - A record type: `rtype` and `rdata`, and `master::rdata` if its text form is special.
-//! - The layout in memory: `name_entry` and `table`, and `replica::packed`. For large blocklists: `name_set` and `set_head`.
+//! - The layout in memory: `name_entry` and `table`, and `packed` of `replication`. For large blocklists: `name_set` and `set_head`.
 
 mod alias;
 mod answer_size;

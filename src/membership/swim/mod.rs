@@ -8,8 +8,8 @@
 //! datagrams, and executes the returned outputs.
 //!
 //! Where to change what:
-//! - Which updates about members are believed, and suspicion timeouts: `updates` and `verdict`.
-//! - When datagrams go over TCP: `fallback`. The connections are in the shell's `gossip::tunnel`.
+//! - Which updates about members are believed: `updates` and `verdict`. The timeouts are in `settings`.
+//! - When datagrams go over TCP: `fallback`. The connections are in `gossip::tunnel` of the crate `io`.
 
 mod codec;
 mod departure;

@@ -4,7 +4,7 @@
 //! then starts a cluster and imports them. A node that joins waits until it has compared its zones with a member's: the
 //! cluster's zones win, and files of zones that the cluster never had are imported. If several joining nodes find only
 //! each other, the one with the lowest address starts the cluster. So does a node whose seeds name only itself, and one that discovers
-//! nobody in its LAN. Their zones yield to a cluster that appears later: see `replica::yielding`.
+//! nobody in its LAN. Their zones yield to a cluster that appears later: see `yielding` in the crate `replication`.
 //!
 //! A node that has been in a cluster and has lost its store is *returning*. Its files may be outdated, and a new cluster made from
 //! them would bring deleted zones back. So it waits for a member of its cluster, and starts a new one only on a command. It does
