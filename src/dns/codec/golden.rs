@@ -1,7 +1,7 @@
 //! Golden values: the bytes of everything that is stored, and of everything that nodes send to each other.
 //!
 //! They are in `tests/formats`, in one directory for each version of a format. Disks, files and other nodes have these
-//! bytes, so a line there never changes. New values are added with `UPDATE_GOLDEN=1 cargo test --lib golden`.
+//! bytes, so a line there never changes. New values are added with `UPDATE_GOLDEN=1 cargo test --workspace --lib golden`.
 
 use std::collections::BTreeMap;
 use std::fs;

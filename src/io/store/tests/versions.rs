@@ -152,7 +152,7 @@ fn versions_are_found_beyond_a_bulk_edit_and_after_a_restart_and_not_beyond_rete
 }
 
 #[test]
-#[ignore = "manual: cargo test --profile sim --lib -- --ignored --nocapture in_a_million"]
+#[ignore = "manual: cargo test --profile sim -p grapevine-io -- --ignored --nocapture in_a_million"]
 fn going_back_20000_edits_in_a_million_records_takes_less_than_a_second() {
     let timed = |what: &str, began: Instant| {
         let took = began.elapsed();
