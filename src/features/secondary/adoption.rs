@@ -97,7 +97,7 @@ impl SecondaryFeature {
         Ok(Adopted { origin, serial, changed, removed, warning: None, record_warnings, members: members.to_vec() })
     }
 
-    /// The part that removes a zone's secondary configuration and the notes about its primaries, if it has any.
+    /// The part that removes a zone's secondary configuration and the facts about its primaries, if it has any.
     pub(super) fn removal_of_configuration(&self, origin: &Name) -> Option<Part> {
         let zones = self.cluster.zones.load();
         let known = zones.state().configuration();

@@ -150,7 +150,7 @@ impl SecondaryFeature {
 
     /// One state for each secondary zone that was not refreshed, from those that the nodes report.
     pub(crate) fn with_silent_mirrors(&self, mut states: Vec<MirrorState>) -> Vec<MirrorState> {
-        // The node that follows a zone may not answer. Its replicated note comes last.
+        // The node that follows a zone may not answer. Its replicated fact comes last.
         states.extend(long_silent(&self.cluster.zones.load(), unix_time()));
         states.sort_by(|a, b| a.origin.cmp(&b.origin));
         states.dedup_by(|a, b| a.origin == b.origin);

@@ -34,7 +34,7 @@ impl FileWork {
         let outcome = &mut self.outcome;
         match effect {
             FileEffect::Ask(command) => {
-                // The command's note is newer, and can be stored although a crash prevents the answer.
+                // The command's baseline is newer, and can be stored although a crash prevents the answer.
                 self.context.cache.end_agreement(&self.origin);
                 outcome.commands.push(*command);
             }

@@ -45,7 +45,7 @@ pub(super) struct TrackedFile {
     pub emptied: Option<Box<(FileStamp, Instant)>>,
     /// The warnings about the present text. `None` if they are unknown.
     pub warnings: Option<Vec<String>>,
-    /// Whether there may be notes about the file from the node's last run that were not read yet.
+    /// Whether the file may have a baseline from the node's last run that was not read yet.
     pub has_notes: bool,
     /// The saves that raced with a write-back, in their order, until the zone has them.
     pub racing_saves: Vec<RacingSave>,

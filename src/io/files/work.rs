@@ -243,7 +243,7 @@ impl FileWork {
         }
     }
 
-    /// Reads the last known state of the file from the notes of the node's last run, and completes a write that a crash
+    /// Reads the last known state of the file from the baseline from the node's last run, and completes a write that a crash
     /// interrupted.
     fn read_notes(&mut self) {
         let (origin, cache) = (&self.origin, &self.context.cache);
@@ -265,7 +265,7 @@ impl FileWork {
                 return;
             }
             self.find_racing_saves(rewrites.iter().map(|rewrite| &*rewrite.path));
-            // The last note about the file may describe the state before or after the interrupted write.
+            // The last baseline of the file may describe the state before or after the interrupted write.
         } else if let Some(agreed) = cache.agreed(origin).filter(|agreed| agreed.is_of(&entry.path)) {
             self.copy.remember(origin, agreed.hash, agreed.marker());
         }

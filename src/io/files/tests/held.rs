@@ -127,7 +127,7 @@ async fn an_emptied_directory_deletes_nothing() {
     assert!(bench.world().has("example.", "www.example."));
 }
 
-/// Nobody has edited the file here, so there is no note about it.
+/// Nobody has edited the file here, so it has no baseline.
 #[tokio::test]
 async fn a_file_that_vanishes_while_the_node_is_down_is_missed_regardless_of_its_writer() {
     let bench = Bench::new().await;

@@ -186,7 +186,7 @@ impl NodeState {
         let ttls: BTreeMap<_, _> =
             batch.ttls.iter().map(|write| ((&write.owner, write.rtype), write.ttl.unwrap_or_default())).collect();
         let mut added = BTreeSet::new();
-        // The replica keeps its own notes under the reserved type.
+        // The replica keeps its own marks under the reserved type.
         let is_record = |key: &&RecordKey| key.rtype != RecordType::RESERVED;
         let removed = batch.removes.iter().filter(|(_, dots)| !dots.is_empty()).map(|(key, _)| key).filter(is_record);
         let mut changes: Vec<Change> = removed.cloned().map(Change::Remove).collect();
