@@ -25,7 +25,7 @@ pub use late_removals::{CONVERSION, late_removal_set, late_removals};
 pub(crate) use old_records::OldRecords;
 pub use policy::{
     IgnoredRecord, PolicyKind, PolicyRecord, PolicyRecords, PolicyRows, PolicyWriter, has_locked_url, moved_rows,
-    seal_lists, without_list_secret, without_list_secrets,
+    seal_lists, seal_restored, without_list_secret, without_list_secrets, without_secret_in,
 };
 pub use screen::{
     converted_name, dropped_old_form, has_convertible_rows, has_imported_names, has_old_forms, is_old_form,

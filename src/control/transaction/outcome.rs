@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use axum::http::StatusCode;
+use grapevine_configuration::migration::without_secret_in;
 use grapevine_configuration::tables::ChangedRow;
 use grapevine_dns::master::{rdata_to_text, record_to_text};
 use grapevine_dns::zone::{Change, Name, metazone_name, served_serial};
@@ -207,7 +208,7 @@ pub fn respond(edited: Edited) -> EditedResponse {
 }
 
 fn change(change: &Change) -> String {
-    match change {
+    match &without_secret_in(change) {
         Change::Add(record) => format!("+ {}", record_to_text(record)),
         Change::Remove(key) | Change::AddDefault(key) | Change::Disinherit(key) => {
             let sign = if matches!(change, Change::AddDefault(_)) { '+' } else { '-' };

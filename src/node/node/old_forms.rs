@@ -4,7 +4,7 @@ use grapevine_configuration::blocking::BlockingChange;
 use grapevine_configuration::cluster_state::EntryChange;
 use grapevine_configuration::migration::{
     CONVERSION, has_convertible_rows, imported_names, is_imported, is_screened, late_removals, screen_changes,
-    screen_zone,
+    screen_zone, seal_restored,
 };
 use grapevine_configuration::policy::{imported_zone, policy_zone};
 use grapevine_configuration::system_tables::CONVERSION_LEVEL;
@@ -102,6 +102,20 @@ impl NodeState {
                 })
             }
             Command::Delete { zone, source } if is_new(source) => self.screen_deletion(zone),
+            Command::Edit(edit) | Command::Amend(edit) | Command::Direct(DirectEdit { edit, .. })
+                if edit.source.kind.is_revert() =>
+            {
+                seal_restored(&mut edit.changes, self.tables());
+                Ok(())
+            }
+            Command::Commit(Transaction { parts, source, .. }) if source.kind.is_revert() => {
+                for part in parts {
+                    if let Part::Records { changes, .. } = part {
+                        seal_restored(changes, self.tables());
+                    }
+                }
+                Ok(())
+            }
             _ => Ok(()),
         }
     }

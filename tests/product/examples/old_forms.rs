@@ -348,6 +348,10 @@ fn the_history_hides_the_password_of_a_list_in_a_record() {
     for text in shown.iter().chain(&listed) {
         assert!(text.contains("@lists.example/") && !text.contains("s3cret"), "{text}");
     }
+    let changes = node.get("/v1/changes");
+    let ids = changes.as_array().expect("a list").iter().filter_map(|it| it["id"].as_str());
+    let undone = String::from_iter(ids.map(|id| node.ctl(&["undo", "--id", id, "--dry-run"]).said()));
+    assert!(undone.contains("@lists.example/") && !undone.contains("s3cret"), "{undone}");
 }
 
 #[test]

@@ -13,6 +13,8 @@ mod write;
 pub(crate) use late::{has_late_cells, is_moved, marker};
 pub use read::{IgnoredRecord, PolicyRecords, PolicyRows};
 pub use record::PolicyRecord;
-pub use sealed_sources::{has_locked_url, seal_lists, without_list_secret, without_list_secrets};
+pub use sealed_sources::{
+    has_locked_url, seal_lists, seal_restored, without_list_secret, without_list_secrets, without_secret_in,
+};
 pub use undo::moved_rows;
 pub use write::{PolicyKind, PolicyWriter};

@@ -4,6 +4,7 @@ use grapevine_dns::zone::{Change, NameEntry, Record, RecordKey, RecordType, Zone
 
 use crate::encryption::{HIDDEN, HIDDEN_IN_RECORDS, KeySealer, is_sealed_url, without_credentials, without_secrets};
 use crate::policy::policy_zone;
+use crate::tables::Tables;
 
 fn is_source(owner: &[u8]) -> bool {
     const SOURCES: &[u8] = b"\x08rpz-list\x03rpz\0";
@@ -37,6 +38,17 @@ pub fn seal_lists(sealer: &KeySealer, policy_zone: &Zone, again_only: bool) -> V
     sources(policy_zone).filter(|it| !again_only || is_sealed(it)).filter_map(replace).flatten().collect()
 }
 
+/// Encrypts the URLs that an undo or a rollback restores from the history, which can have them in plaintext.
+pub fn seal_restored(changes: &mut [Change], tables: &Tables) {
+    for change in changes {
+        if let Change::Add(record) = change
+            && let Some(sealed) = sealed_list(tables.context().sealer, &record.key())
+        {
+            record.rdata = sealed.rdata;
+        }
+    }
+}
+
 /// The record of a list without the secrets in its URL, as the history shows it. `None` if it has no password or token, or
 /// if they are encrypted.
 pub fn without_list_secret(record: &Record) -> Option<Record> {
@@ -45,6 +57,16 @@ pub fn without_list_secret(record: &Record) -> Option<Record> {
     let shown =
         (without_credentials(&text) != text).then(|| without_secrets(&text).replace(HIDDEN, HIDDEN_IN_RECORDS))?;
     Some(Record { rdata: rdata::txt(&[shown]), ..record.clone() })
+}
+
+/// The same for a change.
+pub fn without_secret_in(change: &Change) -> Change {
+    let shown = match change {
+        Change::Add(record) => without_list_secret(record).map(Change::Add),
+        Change::Remove(key) => without_list_secret(&key.clone().with_ttl(0)).map(|it| Change::Remove(it.key())),
+        _ => None,
+    };
+    shown.unwrap_or_else(|| change.clone())
 }
 
 /// The same for a version of a zone.
