@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn a_annotation_that_stays_is_not_removed() {
+    fn an_annotation_that_stays_is_not_removed() {
         let annotation = |text: &str| Annotation { rrset: None, text: text.to_owned() };
         let changes =
             change_annotations(&name("corp.example."), &[annotation("a"), annotation("b")], &[annotation("b")]);

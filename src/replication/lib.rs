@@ -80,10 +80,9 @@ pub use batch::{Batch, BatchError, MAX_TTL, SoaChange, TtlWrite};
 pub use declare::{Declaration, Declared};
 pub use edit::{EditMode, EditRequest, EditTerms};
 pub use edit_error::EditError;
-pub use metazone::stub_owner;
 pub use metazone::{
     ListedZone, Metazone, SharedFactKind, Stub, awaited_zones, change_shared_facts, deleted_zones, following_zones,
-    is_deleted, metazone_genesis, shared_facts, shared_facts_of, with_members, zone_label,
+    is_deleted, metazone_genesis, shared_facts, shared_facts_of, stub_owner, with_members, zone_label,
 };
 pub use metazone_draft::MetazoneDraft;
 

@@ -21,7 +21,7 @@ pub struct Network {
     flapping: BTreeMap<(usize, usize), Duration>,
     /// The machines with a fault in front of their interface.
     pub filters: BTreeMap<usize, Filter>,
-    /// Whether the machines are spread over [`REGIONS`].
+    /// Whether the machines are spread over `REGIONS`.
     pub is_wan: bool,
 }
 

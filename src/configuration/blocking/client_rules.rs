@@ -53,7 +53,7 @@ pub struct PolicyZone {
     pub is_allowlist: bool,
     /// The compiled regular expressions and patterns of the zone.
     pub expressions: Option<Arc<CompiledRules>>,
-    /// See [`ZoneRules::for_targets`].
+    /// The regular expressions that apply to CNAME targets, if the list has a part for them.
     pub for_targets: Option<Arc<CompiledRules>>,
 }
 

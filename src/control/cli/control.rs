@@ -26,6 +26,7 @@ const MAX_TOKEN_FILE: u64 = 64 << 10;
 const SOCKET_NAME: &str = "grapevine.sock";
 
 /// The options that select the daemon, and that answer its questions.
+#[expect(rustdoc::bare_urls, reason = "clap prints these comments as they are")]
 #[derive(Args, Debug, Default)]
 pub struct ControlArgs {
     /// The daemon's control socket, or its data directory [default: the one in the configuration, else

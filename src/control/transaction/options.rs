@@ -82,7 +82,7 @@ pub fn parse_wait(level: WaitFor, timeout: Option<&str>) -> Result<Option<Wait>,
     Ok(Some(Wait { level, timeout: timeout.map_or(Ok(DEFAULT_WAIT), parse_time_limit)? }))
 }
 
-/// The time limit in a request, up to [`MAX_WAIT`].
+/// The time limit in a request, up to `MAX_WAIT`.
 pub fn parse_time_limit(text: &str) -> Result<Duration, ApiError> {
     let invalid =
         |error| ApiError::new(StatusCode::BAD_REQUEST, format!("timeout {text:?}: {error}; write it as 30s or 2m"));

@@ -413,7 +413,8 @@ impl<'de> Deserialize<'de> for Name {
     }
 }
 
-/// The name of the metazone, which lists the cluster's zones. It is under `.invalid` because it is not meant to be resolved (RFC 6761 §6.4).
+/// The name of the metazone, which lists the cluster's zones. It is under `.invalid` because it is not meant to be resolved
+/// (RFC 6761 §6.4).
 pub fn metazone_name() -> Name {
     Name::from_valid_wire(b"\x07catalog\x09grapevine\x07invalid\0")
 }

@@ -89,7 +89,6 @@ pub(super) fn hash(wire: &[u8]) -> u32 {
     NameHash::of(wire).bits() as u32
 }
 
-#[inline]
 fn shard(entries: Vec<NameSlot>) -> Shard {
     ThinArc::from_header_and_iter((), entries.into_iter())
 }

@@ -78,7 +78,7 @@ impl NodeState {
     }
 
     /// Refuses a client's command that writes old forms, and drops those that only repeat rows. An undo may restore them, and the
-    /// file of a new zone may have them. They are then converted.
+    /// file of a new zone may have them. They are then converted. Restored URLs are encrypted first.
     pub(super) fn screen_old_forms(&mut self, command: &mut Command) -> Result<(), CommandError> {
         let is_new = |source: &EditSource| source.origin != EditOrigin::System && !source.kind.is_revert();
         match command {

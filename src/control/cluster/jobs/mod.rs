@@ -1,4 +1,4 @@
-//! Background jobs. A [`Job`] declares its keys, their owners and their work, and [`run_job`] does the rest: it follows the
+//! Background jobs. A [`Job`] declares its keys, their owners and their work, and `run_job` does the rest: it follows the
 //! membership, limits concurrency, backs off after failures, and reports them in `status`.
 
 mod job;
